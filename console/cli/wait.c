@@ -131,6 +131,8 @@ static bool wait_is_synced(struct waiting *waiting)
                                            : !node->replica)
             continue;
         model_node_name(model, i, name, sizeof name);
+        if (model_cannot_load(model, node))
+            return wait_misses(waiting, "%s", finding_describe_unreadable(model, i).text);
         if (primary == MODEL_NOBODY || !node->figures.link_up)
             return wait_misses(waiting, "replica %s isn't connected to its primary", name);
         int64_t left = wait_target(waiting, model->nodes[primary]) - node->figures.offset;
@@ -147,7 +149,8 @@ static bool wait_counts(const struct waiting *waiting, const struct model_node *
     return !node_id_is_set(&waiting->only) || node_id_equal(&waiting->only, &node->id);
 }
 
-/* Whether a replica that answers gets no data, although its primary could send some. */
+/* Whether a replica that answers gets no data that it can read, although its primary could send
+ * some. */
 static bool wait_is_idle(const struct waiting *waiting)
 {
     const struct model *model = waiting->model;
@@ -155,8 +158,8 @@ static bool wait_is_idle(const struct waiting *waiting)
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         if (primary != MODEL_NOBODY && wait_counts(waiting, node) && !model_node_is_lost(node) &&
-            !node->figures.link_up && !node->syncs && !node->figures.loading &&
-            model_node_is_serving(model->nodes[primary]))
+            !node->figures.link_up && (!node->syncs || model_cannot_load(model, node)) &&
+            !node->figures.loading && model_node_is_serving(model->nodes[primary]))
             return true;
     }
     return false;

@@ -78,6 +78,18 @@ void finding_set_repair(
     finding_advise(finding, "%s fix %s", finding_command(model, entry).text, finding->row->name);
 }
 
+struct finding_text finding_describe_unreadable(const struct model *model, int replica)
+{
+    struct finding_text text;
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    text_print(text.text, sizeof text.text,
+        "replica %s (%s) fails every full sync: it probably can't read the RDB format of its "
+        "primary %s (%s)",
+        finding_node_name(model, replica).text, model->nodes[replica]->figures.version,
+        finding_node_name(model, primary).text, model->nodes[primary]->figures.version);
+    return text;
+}
+
 const char *finding_kill_command(const struct model_node *node)
 {
     static const char *const commands[] = { "SCRIPT KILL", "FUNCTION KILL" };

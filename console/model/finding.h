@@ -160,6 +160,8 @@ extern const char finding_not_asked_advice[];
  * -p PORT failover 7004". Empty if it has no replica that is in sync and can save. */
 struct finding_text finding_save_elsewhere(
     const struct model *model, const struct model_node *primary);
+/* For a replica for which model_cannot_load() is true: "7004 (redis 7.0.15) can't read ...". */
+struct finding_text finding_describe_unreadable(const struct model *model, int replica);
 /* What is wrong with a node, without its address in front. */
 const char *finding_reason(const struct model_node *node);
 struct finding_text finding_node_name(const struct model *model, int node);

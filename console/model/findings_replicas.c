@@ -68,6 +68,9 @@ static void findings_find_no_replica(
     }
 }
 
+static const char findings_format_advice[] =
+    "see its log for details; upgrade it, or replace it with another node";
+
 /* What a replica or its primary says, and what it means. */
 static const struct {
     const char *part, *meaning, *advice;
@@ -91,8 +94,7 @@ static const struct {
     { "timed out", ", which it can't reach", "check the firewall between them" },
     { "o route", ", which it can't reach", "check the network between them" },
     { "unreachable", ", which it can't reach", "check the network between them" },
-    { "their versions differ", ", whose data format it may not support",
-        "see its log for details; upgrade it, or replace it with another node" },
+    { "their versions differ", ", whose data format it may not support", findings_format_advice },
 };
 
 /* The default user may also have a password that isn't in requirepass, but in an ACL file. */
@@ -155,7 +157,17 @@ static void findings_find_no_link(
         int primary = model_find_id(model, &node->primary);
         const char *failure = "", *meaning = "", *advice = "see its log for the reason";
         bool login = false;
-        if (node->syncs)
+        if (model_cannot_load(model, node) && !recovery_is_last_copy(model, i)) {
+            finding_advise(finding_add(findings, row, model, i, "%s",
+                               finding_describe_unreadable(model, i).text),
+                "%s", findings_format_advice);
+            continue;
+        }
+        if (node->syncs && primary != MODEL_NOBODY &&
+            !model_node_reads(node, model->nodes[primary]))
+            meaning = ": a full sync is in progress, but their versions differ, so it may be "
+                      "unable to read the RDB format";
+        else if (node->syncs)
             meaning = ": a full sync is in progress";
         else if (primary != MODEL_NOBODY)
             failure = findings_link_failure(node, model->nodes[primary]);
@@ -369,6 +381,11 @@ static void findings_find_few_replicas(
     }
 }
 
+static bool findings_cannot_load(const struct model *model, int replica)
+{
+    return model_cannot_load(model, model->nodes[replica]);
+}
+
 static void findings_find_resyncs(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -377,8 +394,9 @@ static void findings_find_resyncs(
         const struct model_node *node = model->nodes[i];
         int64_t more = finding_growth(node, node->figures.full_syncs, node->earlier[0].full_syncs) -
                        finding_growth(node, node->figures.replicas, node->earlier[0].replicas);
-        if (more < RESYNCS || node->contact != MODEL_ANSWERED)
-            continue;
+        if (more < RESYNCS || node->contact != MODEL_ANSWERED ||
+            model_find_replica(model, i, findings_cannot_load) != MODEL_NOBODY)
+            continue; /* such a replica has its own finding, and a larger backlog wouldn't help */
         struct finding *finding = finding_add(findings, row, model, i,
             "%s keeps resynchronizing its replicas: %lld full syncs in %s",
             finding_node_name(model, i).text, (long long)more, finding_window(&window, node));

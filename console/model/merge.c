@@ -425,6 +425,21 @@ static int64_t merge_lag(const struct model *model, const struct model_node *rep
     return lag > 0 ? lag : 0;
 }
 
+static void merge_awaited(const struct model *model, struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || !finding_has_figures(model->nodes[primary]) ||
+        !finding_has_figures(node) || node->figures.link_up) {
+        node->awaited = (struct node_id){ 0 };
+        return;
+    }
+    int64_t syncs = model->nodes[primary]->figures.full_syncs;
+    if (!node_id_equal(&node->awaited, &node->primary) || syncs < node->awaited_syncs) {
+        node->awaited = node->syncs ? node->primary : (struct node_id){ 0 };
+        node->awaited_syncs = syncs;
+    }
+}
+
 static void merge_totals(struct model *model, int64_t now, int64_t fresh_ms)
 {
     model->keys = model->memory = 0;
@@ -445,6 +460,7 @@ static void merge_totals(struct model *model, int64_t now, int64_t fresh_ms)
         }
         if (node->replica)
             node->lag = merge_lag(model, node, now);
+        merge_awaited(model, node);
         model->epoch = node->says_epoch > model->epoch ? node->says_epoch : model->epoch;
     }
 }

@@ -164,6 +164,21 @@ bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct
            own->keys - own->expires > its->keys - its->expires;
 }
 
+/* A primary counts the syncs of all its replicas together, and each may need one. */
+bool model_cannot_load(const struct model *model, const struct model_node *replica)
+{
+    enum { RETRIES = 2 };
+    int index =
+        node_id_is_set(&replica->awaited) ? model_find_id(model, &replica->awaited) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || replica->shard < 0 || replica->figures.loading)
+        return false;
+    const struct model_node *primary = model->nodes[index];
+    bool may_differ = !model_node_reads(replica, primary) ||
+                      (model_node_is_slotd(primary) && !model_node_is_slotd(replica));
+    return may_differ && primary->figures.full_syncs - replica->awaited_syncs >=
+                             model->shards[replica->shard].member_count + RETRIES;
+}
+
 int model_find_replica(
     const struct model *model, int primary, bool (*matches)(const struct model *model, int replica))
 {

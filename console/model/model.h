@@ -159,6 +159,10 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
+/* Whether the replica gets one full sync after another without ever connecting, and runs a version
+ * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
+ * on the data and on directives. */
+bool model_cannot_load(const struct model *model, const struct model_node *replica);
 /* Whether the replica has the data of another shard, because it has not synchronized with its new
  * primary yet. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica);
@@ -199,7 +203,8 @@ const struct model_view_line *model_find_line(const struct model *model, int fro
  * got from the other node to its report; -1: not known. */
 enum model_opinion model_opinion(const struct model *model, int from, int about, int64_t *pong_age);
 const char *model_opinion_text(enum model_opinion opinion); /* "ok", "pfail", ... */
-/* Whether other nodes answer, and none of them but its replicas knows this member of the cluster. */
+/* Whether other nodes answer, and none of them but its replicas knows this member of the
+ * cluster. */
 bool model_is_forgotten(const struct model *model, int about);
 
 #endif

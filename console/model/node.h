@@ -288,6 +288,10 @@ struct model_node {
     int64_t told_lag;        /* `lag` as its primary reports it; -1: waiting for a full sync */
     int64_t told_lag_at;     /* client_now(); 0: its primary reports nothing */
     bool syncs;              /* a replica that is receiving or waiting for a full sync */
+    /* For a replica that has begun a full sync and hasn't been connected since: its primary, and
+     * how many full syncs that had served at the time. The ID is empty for other nodes. */
+    struct node_id awaited;
+    int64_t awaited_syncs;
     struct model_history ops_history, latency_history; /* latency in ms */
     /* Owned; see setting_write_others. Empty unless there is a recording, or it was requested. */
     struct buffer other_settings;

@@ -1,5 +1,6 @@
 /* Steps that make a replica follow its primary. */
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/operation/step.h"
 
 enum { SYNC_LOOK_MS = 200 };
@@ -51,6 +52,15 @@ static unsigned step_replica_count_idle(unsigned idle, bool syncs)
     return idle > 0 ? idle - 1 : 0;
 }
 
+/* replica: its index in the model. */
+static void step_replica_fail_loading(struct operation *operation, int replica)
+{
+    const struct model *model = operation->options.model;
+    step_write_resume(operation, step_current(operation)->peer);
+    step_end(operation, OPERATION_FAILED, "%s. See its log; upgrade it, or run slotctl remove %s",
+        finding_describe_unreadable(model, replica).text, finding_node_name(model, replica).text);
+}
+
 static void step_replica_on_link(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -59,11 +69,15 @@ static void step_replica_on_link(
     bool up = answers && reply_field(info, "master_link_status", &link) && bytes_is(link, "up");
     bool syncs =
         !answers || (reply_field(info, "master_sync_in_progress", &link) && bytes_is(link, "1"));
+    const struct model *model = operation->options.model;
+    int replica = model_find_id(model, &operation->plan.nodes[node].id);
     operation->waiting = up ? 0 : step_replica_count_idle(operation->waiting, syncs);
     if (up)
         step_done(operation);
     else if (operation->cancelling)
         step_end_cancelled(operation);
+    else if (replica != MODEL_NOBODY && model_cannot_load(model, model->nodes[replica]))
+        step_replica_fail_loading(operation, replica);
     else if (error != NULL && !reply_error_is(reply, "LOADING"))
         step_replica_fail(operation, node, error);
     else if (operation->waiting * SYNC_LOOK_MS > operation->options.wait_ms)

@@ -135,3 +135,11 @@ Test(console_rolling_to, valkey_is_replaced_and_returns, LONG_TEST)
     node_expect(owner, "OK", "SELECT 1");
     node_expect(owner, "value", "GET key");
 }
+
+Test(console_rolling_to, replace_ends_if_the_new_node_cant_read_the_data, CASE_TEST)
+{
+    start_old_cluster("build/peers/valkey/server", 1, "");
+    struct node *old = cluster_add_node(cluster, "redis-server");
+    cr_expect_eq(slotctl("-p %d --yes replace %d %s", port, port, node_address(old)), 1);
+    cr_expect(slotctl_printed("can't read the RDB format"), "%s", slotctl_output);
+}

@@ -239,6 +239,36 @@ Test(console_findings, tell_that_a_replica_may_be_too_old)
     cr_expect_null(strstr(link->text, "may not support"), "%s", link->text);
 }
 
+Test(console_findings, tell_that_a_replica_fails_to_load_every_full_sync)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7004)],
+                      *primary = model->nodes[fake_cluster_find(model, 7001)];
+    replica->figures.link_up = false;
+    strcpy(replica->figures.version, "redis 7.0.15");
+    strcpy(primary->figures.version, "valkey 9.1.2");
+    primary->earlier[0] = primary->figures;
+    primary->earlier[0].full_syncs = 0;
+    primary->earlier_at[0] = 1;
+    for (int syncs = 0; syncs <= 10; syncs += 10) {
+        primary->figures.full_syncs = syncs;
+        fake_cluster_update(model);
+    }
+    cr_expect_not(model_cannot_load(model, replica), "these were the syncs of another replica");
+    replica->figures.syncing = true;
+    fake_cluster_update(model);
+    cr_expect_not(model_cannot_load(model, replica), "its first sync may succeed");
+    cr_expect_not_null(fake_cluster_finding(model, "full-syncs-repeat"));
+
+    primary->figures.full_syncs += 4;
+    fake_cluster_update(model);
+    const char *text = fake_cluster_finding(model, "replica-not-connected")->text;
+    cr_expect_not_null(strstr(text, "can't read the RDB format of its primary 7001"), "%s", text);
+    cr_expect_null(fake_cluster_finding(model, "full-syncs-repeat"));
+    strcpy(replica->figures.version, "valkey 9.1.2");
+    cr_expect_not(model_cannot_load(model, replica));
+}
+
 /* With stop-writes-on-bgsave-error no, a node takes writes after a failed save. */
 Test(console_findings, say_whether_a_failed_save_stops_writes)
 {
