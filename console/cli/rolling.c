@@ -490,8 +490,8 @@ const struct cli_command rolling_command = {
         "arguments while it runs, so pass passwords in its environment. slotctl doesn't store a "
         "password among the arguments, so resume can't continue such a command.\n"
         "With --to, the command must restart the node with that program. Nodes that already run it "
-        "are skipped. Nothing is run if the cluster has data that slotd can't load, and no further "
-        "node is restarted if the program lacks a command that clients have used.",
+        "are skipped. Nothing is run if the cluster has data that the program can't load, and no "
+        "further node is restarted if the program lacks a command that clients have used.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)", .is_list = true },
         [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" } },

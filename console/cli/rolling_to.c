@@ -44,7 +44,7 @@ static bool rolling_to_is_array(const redisReply *reply, size_t elements)
     return reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements >= elements;
 }
 
-/* ---- What slotd doesn't support ---- */
+/* ---- What the new program doesn't support ---- */
 
 /* An append-only file still has the commands that created deleted keys. */
 #define REWRITE_ADVICE "If you delete these keys, also run: slotctl call BGREWRITEAOF"
@@ -101,7 +101,7 @@ static bool rolling_to_lacks_command(const struct cli_node *node)
 }
 
 /* The payload of FUNCTION DUMP ends with the RDB version, even if there are no functions. */
-static int rolling_to_check_rdb_version(struct cli *cli, struct cli_node *node)
+static int rolling_to_check_rdb_version(struct cli *cli, struct cli_node *node, const char *program)
 {
     struct bytes payload;
     if (!ASK(cli, node, BYTES("FUNCTION"), BYTES("DUMP")) || !reply_text(node->reply, &payload) ||
@@ -110,6 +110,16 @@ static int rolling_to_check_rdb_version(struct cli *cli, struct cli_node *node)
                                               : rolling_to_fail_asking(cli, node, "FUNCTION DUMP");
     const uint8_t *tail = (const uint8_t *)payload.data + payload.len - RDB_PAYLOAD_TAIL;
     int version = tail[0] | tail[1] << 8;
+    /* Since version 12, the formats of Redis and Valkey differ, and each rejects the other's. */
+    const char *writer = version >= RDB_VERSION_VALKEY ? "valkey" : "redis";
+    if (strcmp(program, "slotd") != 0)
+        return version < RDB_VERSION_FIELD_EXPIRY || strcmp(program, writer) == 0
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_PROBLEM,
+                         "%s writes RDB version %d, which %s rejects. Copy the data to a new "
+                         "cluster with slotctl import --follow. If you have configured the new "
+                         "program to accept this version, run rolling without --to",
+                         node->name, version, program);
     if (version <= RDB_VERSION_READ_MAX || version == RDB_VERSION_VALKEY)
         return CLI_DONE;
     return cli_fail(cli, CLI_PROBLEM,
@@ -127,10 +137,10 @@ static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const c
             "primary %s has no replica that could take over. Add one first: slotctl add HOST:PORT "
             "--to %s",
             node->name, node->name);
-    if (strcmp(program, "slotd") != 0)
-        return CLI_DONE;
-    int code = rolling_to_check_rdb_version(cli, node);
-    return code == CLI_DONE ? rolling_to_check_modules(cli, node, primary) : code;
+    int code = rolling_to_check_rdb_version(cli, node, program);
+    return code == CLI_DONE && strcmp(program, "slotd") == 0
+               ? rolling_to_check_modules(cli, node, primary)
+               : code;
 }
 
 int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char *program)

@@ -7,8 +7,9 @@
 /* Whether the node ran this program ("slotd", "redis" or "valkey") when it was last asked. */
 bool rolling_to_runs(const struct model *model, const struct node_id *node, const char *program);
 
-/* Fails if one of these nodes is a primary without a replica, or, if the program is slotd, has data
- * or settings that slotd doesn't support. Changes nothing. Returns an exit code. */
+/* Fails if one of these nodes is a primary without a replica, writes an RDB format that the program
+ * can't read, or, if the program is slotd, has data or settings that slotd doesn't support. Changes
+ * nothing. Returns an exit code. */
 int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char *program);
 
 /* Fails if a node that runs another program has executed commands that read or write keys, and that
