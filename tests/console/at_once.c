@@ -185,7 +185,7 @@ static void expect_last_slot_stays(const char *method)
     waitpid(pid, &status, 0);
     const char *printed = file_read(output, NULL);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 1, "%s", printed);
-    cr_expect(strstr(printed, "delete 1 key") && strstr(printed, "no slot is open"), "%s", printed);
+    cr_expect(strstr(printed, "it has 1 key") && strstr(printed, "no slot is open"), "%s", printed);
     cr_expect_eq(cluster_owner_of_slot(cluster, SLOT_COUNT - 1), source);
     cr_expect_eq(node_integer(source, "DBSIZE"), 1);
 }

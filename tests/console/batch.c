@@ -785,13 +785,15 @@ Test(console_batch, rolling_commands_do_not_read_the_batch)
     node_expect(primary, "1", "EXISTS a");
 }
 
-/* The signal arrives while slotctl waits for the child, and so outside of its event loop. */
+/* The signal is postponed until the command has ended, and so arrives outside of the event loop. */
 Test(console_batch, an_interrupted_failure_ends_the_batch)
 {
     struct node *primary;
     int replica, port = start_cluster_for_rolling(&primary, &replica);
-    const char *script = write_script(
-        scratch_printf("rolling --at %d -- sh -c 'kill $PPID; false'\nexec SET a 1\n", replica));
+    const char *script =
+        write_script(scratch_printf("rolling --at %d -- sh -c 'read _ _ _ slotctl _ "
+                                    "</proc/$PPID/stat; kill $slotctl; false'\nexec SET a 1\n",
+            replica));
     cr_expect_neq(
         slotctl("-p %d --yes batch --keep-going %s", port, script), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("interrupted"), "%s", slotctl_output);

@@ -108,7 +108,7 @@ Test(cluster_databases, keys_of_another_database_are_protected)
 
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, node_log_has(replica, "(keys: 1 there, 2 here)"));
+    wait_until(20000, node_log_has(replica, "(keys: 1 there, 2 here;"));
     wait_until(20000, node_has_role(replica, "master") && node_has_role(primary, "slave"));
     wait_until(20000, node_in_sync(primary, replica));
     cr_expect(node_info_is(primary, "db2", "keys=1,expires=0,avg_ttl=0"));

@@ -324,8 +324,9 @@ Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is
     cr_expect_not(recovery_is_last_copy(model, replica), "clients have deleted the other keys");
     say(7001, scratch_printf(back, 50, 900));
     cr_expect_not(recovery_is_last_copy(model, replica), "it was elected, not restarted");
-    set_replica(ALL, "master_link_failure:the primary has restarted without writes that this "
-                     "replica has (keys: 4000 there, 5461 here)");
+    set_replica(ALL,
+        "master_link_failure:the primary has restarted without writes that this "
+        "replica has (keys: 4000 there, 5461 here; function libraries: 0 there, 0 here)");
     cr_expect(recovery_is_last_copy(model, replica), "a truncated append-only file");
 }
 
