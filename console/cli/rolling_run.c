@@ -33,6 +33,7 @@ static _Noreturn void rolling_run_supervise(char **words, const sigset_t *mask, 
     posix_spawnattr_t attributes;
     pid_t pid;
     prctl(PR_SET_NAME, "rolling"); /* so that it survives pkill slotctl */
+    signal(SIGCHLD, SIG_DFL);      /* if it were ignored, the command's status would be lost */
     dup2(STDERR_FILENO, STDOUT_FILENO);
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setsigmask(&attributes, mask);
@@ -57,7 +58,7 @@ static struct rolling_result rolling_run_wait(struct client *client, pid_t super
 {
     struct rolling_result result = { 0 };
     bool has_ended = false;
-    int status;
+    int status = SIGKILL; /* as waitpid reports that signal */
     struct event *end =
         event_new(client_base(client), pipe, EV_READ, rolling_run_on_end, &has_ended);
     event_add(end, NULL);
