@@ -56,6 +56,21 @@ bool cli_plan_confirm(struct cli *cli, const char *question)
     return cli_plan_confirm_loss(cli, "", question);
 }
 
+/* The answer may have taken hours. */
+static bool cli_plan_check_members(struct cli *cli)
+{
+    if (cli->model == NULL)
+        return true;
+    uint64_t before = cli->model->membership_changes;
+    if (cli_model(cli) == NULL)
+        return false;
+    if (cli->model->membership_changes != before)
+        cli_fail(cli, CLI_NOT_CONFIRMED,
+            "nothing was changed, because nodes have joined or left the cluster since you were "
+            "asked: run the command again");
+    return cli->model->membership_changes == before;
+}
+
 bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *question)
 {
     char *answer = NULL;
@@ -82,7 +97,7 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
     free(answer);
     if (!yes)
         cli_fail(cli, CLI_NOT_CONFIRMED, "not confirmed: nothing was changed");
-    return yes;
+    return yes && cli_plan_check_members(cli);
 }
 
 static void cli_plan_end_progress(struct plan_run *run)

@@ -149,6 +149,21 @@ static void build_find_outdated(
     }
 }
 
+/* Whether the view has a node that `other` lacks, and that is, or is not, a member in the model. */
+static bool build_has_more(const struct model *model, const struct model_view *view,
+    const struct model_view *other, bool is_member)
+{
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *line = view->lines[i].node;
+        if ((line->flags & NODE_HANDSHAKE) || model_view_find(other, &line->id, i) != NULL)
+            continue;
+        int node = model_find_id(model, &line->id);
+        if ((node != MODEL_NOBODY && model->nodes[node]->member) == is_member)
+            return true;
+    }
+    return false;
+}
+
 bool model_build_view(
     struct model *model, int index, struct bytes cluster_nodes, int64_t now, int64_t wall)
 {
@@ -167,6 +182,9 @@ bool model_build_view(
     }
     if (!model_view_equal(&node->view, &view)) {
         model->cluster_changed = true;
+        model->membership_changes += node->member && node->has_view &&
+                                     (build_has_more(model, &node->view, &view, true) ||
+                                         build_has_more(model, &view, &node->view, false));
         build_find_outdated(model, &node->view, &view);
     }
     model_view_free(&node->view);

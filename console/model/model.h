@@ -102,6 +102,9 @@ struct model {
     int64_t changing_since;   /* client_now() when that name was chosen */
     int64_t changes_known_at; /* client_now() when other consoles' names were last checked */
     uint64_t rounds;          /* complete rounds: all known nodes have answered or timed out */
+    /* How often a member has been seen to meet a new node, or to forget a member. A plan that
+     * was made before such a change may name a node that is in another cluster by now. */
+    uint64_t membership_changes;
 
     /* Private to the model: */
     int *by_id;                                /* indexes of nodes, sorted by ID */

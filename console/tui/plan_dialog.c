@@ -30,8 +30,9 @@ enum { PLAN_FRAME = 2 };
 struct plan_dialog {
     const char *title;
     plan_dialog_planner *make;
-    void *request;    /* owned */
-    struct plan plan; /* without steps if there is no plan; the reason is in `error` */
+    void *request;               /* owned */
+    struct plan plan;            /* without steps if there is no plan; the reason is in `error` */
+    uint64_t membership_changes; /* of the model, when the plan was made */
     struct error error;
     struct address new_node; /* polled before the plan is made */
     bool added_seed;         /* the node is in the model only for this dialog */
@@ -52,6 +53,7 @@ static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
     operation_file_note_others(&plan);
     plan_free(&dialog->plan);
     dialog->plan = plan;
+    dialog->membership_changes = tui->model->membership_changes;
     return true;
 }
 
@@ -283,7 +285,11 @@ static bool plan_dialog_is_cut(struct tui *tui, void *state)
 static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
-    tasks_start(tui->tasks, &dialog->plan);
+    if (dialog->membership_changes == tui->model->membership_changes)
+        tasks_start(tui->tasks, &dialog->plan);
+    else
+        tui_show_message(tui, MODEL_BAD,
+            "nothing was changed: nodes have joined or left since the plan was made");
     tui_close_dialog(tui);
 }
 

@@ -583,6 +583,22 @@ Test(tui, adds_and_removes_nodes)
     quit(terminal);
 }
 
+Test(tui, runs_no_plan_from_before_a_node_has_joined, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *added = node_start("cluster-enabled yes\n");
+    struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
+    struct terminal *terminal = open_dashboard(cluster, 120, 40, "");
+    command(terminal, scratch_printf("remove %d", node_port(replica)));
+    terminal_wait(terminal, SHOW_MS, "from the cluster");
+    cr_assert_eq(slotctl("-p %d --yes add %s", cluster_first_port(cluster), node_address(added)), 0,
+        "%s", slotctl_output);
+    terminal_wait(terminal, OPERATION_MS, "7 nodes");
+    press(terminal, "Enter", "nodes have joined or left");
+    cr_expect(node_has_role(replica, "slave"));
+    quit(terminal);
+}
+
 Test(tui, fails_over_by_keys)
 {
     struct cluster *cluster = start_cluster();
