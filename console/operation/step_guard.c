@@ -45,8 +45,15 @@ bool step_guard_is_risky_move(const struct operation *operation, size_t index)
            !step_guard_permits(operation, step, &error);
 }
 
+/* Whether the step adds a node as a replica that was alone when the plan was made. */
+static bool step_guard_adds_replica(const struct operation *operation, const struct plan_step *step)
+{
+    return step->kind == PLAN_REPLICATE && operation->plan.kind == PLAN_ADD &&
+           !node_id_is_set(&operation->plan.nodes[step->node].acquaintance);
+}
+
 /* A primary refuses CLUSTER REPLICATE and CLUSTER RESET while it has keys, so the empty nodes of
- * `create` and `add` need no poll each. FORGET is guarded unless it follows a reset. */
+ * `create` need no poll each. FORGET is guarded unless it follows a reset. */
 static bool step_guard_is_needed(const struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
@@ -59,7 +66,7 @@ static bool step_guard_is_needed(const struct operation *operation)
     if (node == MODEL_NOBODY)
         return !creates;
     return operation->options.model->nodes[node]->replica ||
-           (step->kind != PLAN_REPLICATE && !creates);
+           step_guard_adds_replica(operation, step) || (step->kind != PLAN_REPLICATE && !creates);
 }
 
 /* Nodes that are lost already aren't waited for: each could take the whole time limit. The
@@ -81,17 +88,6 @@ static bool step_guard_has_replies(const struct operation *operation)
     return all || model->rounds >= operation->guard.rounds;
 }
 
-/* Whether somebody else has made a replica of a node that was alone when the plan was made. */
-static bool step_guard_has_other_shard(const struct operation *operation,
-    const struct plan_step *step, const struct guard_request *request)
-{
-    struct model_node *const *nodes = operation->options.model->nodes;
-    return step->kind == PLAN_REPLICATE &&
-           !node_id_is_set(&operation->plan.nodes[step->node].acquaintance) &&
-           nodes[request->node]->replica && nodes[request->node]->shard >= 0 &&
-           nodes[request->node]->shard != nodes[request->peer]->shard;
-}
-
 static bool step_guard_permits(
     const struct operation *operation, const struct plan_step *step, struct error *error)
 {
@@ -110,9 +106,14 @@ static bool step_guard_permits(
         (request.peer == MODEL_NOBODY && step->peer != PLAN_NO_NODE))
         return error_set(error, "%s has left the cluster",
             step_node_name(operation, request.node == MODEL_NOBODY ? step->node : step->peer));
-    if (step_guard_has_other_shard(operation, step, &request))
-        return error_set(error, "%s has been added to another shard since the plan was made",
-            step_node_name(operation, step->node));
+    if (step_guard_adds_replica(operation, step)) {
+        struct model_node *const *nodes = operation->options.model->nodes;
+        if (!nodes[request.node]->replica)
+            return true;
+        if (nodes[request.node]->shard != nodes[request.peer]->shard)
+            return error_set(error, "%s has been added to another shard since the plan was made",
+                step_node_name(operation, step->node));
+    }
     return guard_permits(operation->options.model, &request, error);
 }
 

@@ -51,10 +51,21 @@ static bool step_join_knows_member(const struct plan *plan, int node, const stru
     return node_id_is_set(acquaintance) && model_view_find(view, acquaintance, 0) != NULL;
 }
 
+static bool step_join_is_reset(const struct plan *plan, int node)
+{
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_RESET && plan->steps[i].node == node)
+            return true;
+    return false;
+}
+
 bool step_join_is_foreign(const struct plan *plan, int node, const struct model_view *view)
 {
     if (step_join_knows_member(plan, node, view))
         return false;
+    if (node_id_is_set(&plan->nodes[node].acquaintance) && plan->kind != PLAN_CREATE &&
+        !step_join_is_reset(plan, node))
+        return true; /* somebody has removed it; even alone, it may be a cluster by now */
     size_t expected = step_join_count_handshakes(view);
     for (size_t i = 0; i < plan->node_count; i++)
         expected += model_view_find(view, &plan->nodes[i].id, i) != NULL;
@@ -88,8 +99,8 @@ static bool step_join_has_other_slots(
 void step_join_refuse(struct operation *operation, int node)
 {
     step_end(operation, OPERATION_FAILED,
-        "%s has joined another cluster since the plan was made. The operation was stopped, because "
-        "it would merge the two clusters",
+        "%s has been removed, or has joined another cluster, since the plan was made. The "
+        "operation was stopped, because it could merge two clusters",
         step_node_name(operation, node));
 }
 

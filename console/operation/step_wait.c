@@ -226,6 +226,12 @@ static void step_wait_finish_round(struct operation *operation)
         is_witnessed &= !nodes[i].is_witness || nodes[i].has_answered;
     for (size_t i = 0; is_witnessed && i < count; i++)
         nodes[i].has_left = !nodes[i].is_witness && !nodes[i].is_known;
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i].has_left && operation->plan.nodes[i].slots_after > 0) {
+            step_join_refuse(operation, (int)i); /* or the witnesses are the ones who have left */
+            return;
+        }
+    }
     if (is_witnessed)
         step_wait_introduce(operation);
     if (operation->waiting == 0)

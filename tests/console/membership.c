@@ -1,9 +1,12 @@
 /* Nodes that join a cluster or leave it, and what they must not lose in the process. */
 #include "common/slot.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
+#include <signal.h>
+#include <sys/wait.h>
 
 TestSuite(console_membership, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
@@ -41,37 +44,80 @@ Test(console_membership, a_node_that_has_joined_another_cluster_is_not_added)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
-/* It has kept its ID, so that the plan still seems to apply to it. */
-Test(console_membership, add_does_not_bring_back_a_node_that_has_left_meanwhile, CASE_TEST)
+Test(console_membership, nothing_is_changed_if_a_node_joins_during_the_question)
 {
-    struct cluster *cluster = start_cluster();
-    struct node *first = cluster->nodes[0], *gone = cluster_add_node(cluster, NULL),
-                *node = cluster_add_node(cluster, NULL);
-    int port = node_port(first);
-    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(gone)), 0, "%s", slotctl_output);
-    struct terminal *terminal = ask(cluster, scratch_printf("add %s", node_address(node)));
-    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(gone)), 0, "%s", slotctl_output);
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: 0");
-    terminal_end(terminal);
-    cr_expect_str_empty(cluster_nodes_line(gone, first));
-    cr_expect_str_empty(cluster_nodes_line(gone, node));
-}
-
-Test(console_membership, add_takes_no_replica_from_another_shard, CASE_TEST)
-{
-    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
-    struct node *node = cluster_add_node(cluster, NULL);
-    int one = node_port(cluster->nodes[0]), other = node_port(cluster->nodes[1]);
-    struct terminal *terminal =
-        ask(cluster, scratch_printf("add %s --to %d", node_address(node), one));
-    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", one, node_address(node), other), 0, "%s",
-        slotctl_output);
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *node = cluster_add_node(cluster, NULL), *replica = cluster->nodes[1];
+    struct terminal *terminal = ask(cluster, scratch_printf("remove %d", node_port(replica)));
+    cr_assert_eq(slotctl("-p %d --yes add %s", cluster_first_port(cluster), node_address(node)), 0,
+        "%s", slotctl_output);
     terminal_press(terminal, "y Enter");
     terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
-    cr_expect(terminal_shows(terminal, "added to another shard"), "%s", terminal_screen(terminal));
+    cr_expect(terminal_shows(terminal, "have joined or left"), "%s", terminal_screen(terminal));
     terminal_end(terminal);
-    cr_expect_eq(node_info_number(node, "master_port"), other);
+    cr_expect(node_has_role(replica, "slave"));
+}
+
+static struct node *start_debuggable_node(void)
+{
+    return node_start("cluster-enabled yes\nenable-debug-command yes\n");
+}
+
+/* Starts `add`, and stops its process while it waits for agreement. That can't come earlier, because
+ * the node drops the answers to its CLUSTER MEET. */
+static pid_t suspend_add(struct cluster *cluster, struct node *node)
+{
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    node_expect(node, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER 1"); /* PONG */
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes add %s --to %d", cluster_first_port(cluster),
+                    node_address(node), cluster_first_port(cluster)));
+    wait_until(SLOTCTL_LIMIT_MS,
+        file_exists(output) && strstr(file_read(output, NULL), "until all nodes agree") != NULL);
+    kill(pid, SIGSTOP);
+    return pid;
+}
+
+/* Returns what it has printed. */
+static const char *continue_add(pid_t pid)
+{
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    return file_read(scratch_printf("%s/output", scratch_folder()), NULL);
+}
+
+/* The two keep their IDs and know each other, so that the plan still seems to apply to them. */
+Test(console_membership, add_does_not_merge_a_cluster_of_removed_nodes, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    struct node *primary = cluster->nodes[0], *one = cluster->nodes[1], *other = cluster->nodes[2];
+    struct node *node = start_debuggable_node();
+    pid_t pid = suspend_add(cluster, node);
+    node_expect(primary, "OK", "CLUSTER FORGET %s", node_id(one));
+    node_expect(primary, "OK", "CLUSTER FORGET %s", node_id(other));
+    node_expect(one, "OK", "CLUSTER RESET");
+    node_expect(other, "OK", "CLUSTER RESET");
+    node_expect(one, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(other));
+    wait_until(
+        SLOTCTL_LIMIT_MS, cluster_sees(one, other, "master") && cluster_sees(other, one, "master"));
+    node_expect(node, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    const char *printed = continue_add(pid);
+    cr_expect_str_empty(cluster_nodes_line(one, primary), "%s", printed);
+    cr_expect_str_empty(cluster_nodes_line(primary, one), "%s", printed);
+}
+
+Test(console_membership, add_takes_no_replica_from_another_shard, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *node = start_debuggable_node(), *other = cluster->nodes[1];
+    pid_t pid = suspend_add(cluster, node);
+    node_expect(node, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    node_expect(node, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(other));
+    wait_until(SLOTCTL_LIMIT_MS,
+        strcmp(node_text(node, "CLUSTER REPLICATE %s", node_id(other)), "OK") == 0);
+    const char *printed = continue_add(pid);
+    cr_expect_not_null(strstr(printed, "added to another shard"), "%s", printed);
+    cr_expect_eq(node_info_number(node, "master_port"), node_port(other));
 }
 
 /* The test's own connection stands in for the other console. */
