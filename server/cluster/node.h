@@ -42,6 +42,7 @@ struct cluster_node {
     int64_t succeeded_time; /* when it first took over slots of this node's shard; 0: it hasn't */
     uint64_t config_epoch;
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
+    uint64_t claimed_epoch;    /* the config epoch in its last PING or PONG as a primary; 0: none */
     uint64_t current_epoch;    /* in its last message; 0: none since the start */
     struct slot_set slots;     /* that it owns; changed by ownership.c only */
     unsigned slot_count;

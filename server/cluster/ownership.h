@@ -60,8 +60,9 @@ void ownership_correct_sender(struct cluster *cluster, struct cluster_node *send
 
 /* The end of an import may be lost in a power cut (nodes_conf.c). The others still know who has the
  * slot: the first function sends an UPDATE about the sender to the sender itself, on this link, if
- * it no longer claims all of the known slots, although its epoch is the same. The second receives
- * that. redis-server ignores it. */
+ * it no longer claims all of the known slots. This process must have heard it claim them with its
+ * present epoch: a new epoch is saved with all slots, so a slot that is missing then was given
+ * away. The second function receives that UPDATE. redis-server ignores it. */
 void ownership_remind_sender(struct cluster *cluster, const struct cluster_node *sender,
     const struct cluster_link *link, const struct slot_set *known, const struct slot_set *claimed);
 void ownership_reminded(struct cluster *cluster, uint64_t epoch, const struct slot_set *slots);

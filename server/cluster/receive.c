@@ -120,13 +120,16 @@ static void receive_update_slots(struct cluster *cluster, const struct incoming 
     const struct message *message = in->message;
     struct cluster_node *owner = node_is_primary(sender) ? sender : sender->primary;
     struct slot_set known;
+    bool is_same_epoch = message->config_epoch == sender->claimed_epoch;
     if (owner == NULL)
         return;
+    if (owner == sender)
+        sender->claimed_epoch = message->config_epoch;
     ownership_get_claims(cluster, owner, &known);
     if (memcmp(&known, message->slots, sizeof(known)) == 0)
         return;
     if (owner == sender) {
-        if (message->config_epoch == sender->config_epoch)
+        if (is_same_epoch && message->config_epoch == sender->config_epoch)
             ownership_remind_sender(cluster, sender, in->link, &known, message->slots);
         ownership_apply_claims(cluster, sender, message->config_epoch, message->slots);
     }

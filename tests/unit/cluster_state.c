@@ -845,6 +845,25 @@ Test(cluster_state, a_replica_follows_a_successor_that_has_joined_the_shard_in_i
     sim_free(sim);
 }
 
+/* Node 5 misses that node 0 gives a slot away, and then gets a higher epoch than the new owner. */
+Test(cluster_state, a_restarted_primary_does_not_take_back_a_slot_that_it_has_given_away)
+{
+    struct sim *sim = sim_create_formed(6, 3, 16);
+    sim_kill(sim, 5);
+    move_empty_slot(sim, 0, 0, 1);
+    sim_run(sim, 500);
+    move_empty_slot(sim, SLOT_COUNT - 1, 2, 0);
+    sim_run(sim, 500);
+    sim_kill(sim, 0);
+    for (unsigned other = 1; other < 5; other++)
+        sim_cut(sim, other, 5, true);
+    sim_start(sim, 0);
+    sim_start(sim, 5);
+    sim_run(sim, 1000);
+    cr_expect_eq(sim_cluster(sim, 0)->slots.owner[0], sim_node_seen_by(sim, 0, 1));
+    sim_free(sim);
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {
