@@ -62,16 +62,46 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
 }
 
 /* A primary gets this shard's ID only by having been a replica in the shard. */
-void node_role_shard_learned(struct cluster *cluster, struct cluster_node *node)
+static void node_role_shard_learned(struct cluster *cluster, struct cluster_node *node)
 {
     const struct cluster_node *primary = node_shard_primary(cluster->myself);
-    if (node == primary || !node_votes(node) ||
-        !node_id_equal(&node->shard_id, &cluster->myself->shard_id))
+    if (!node_votes(node) || !node_id_equal(&node->shard_id, &cluster->myself->shard_id))
         return;
     node->succeeds = true;
     node->succeeded_time = cluster->now;
     if (primary->slot_count == 0)
         node_role_follow_claimer(cluster, node);
+}
+
+/* A primary's ID may change while its data stays, as after an upgrade from Redis 7.0. But it can
+ * only have come to lead another shard with a new epoch. */
+static void node_role_adopt_shard(struct cluster *cluster, bool has_new_epoch)
+{
+    struct cluster_node *myself = cluster->myself;
+    if (has_new_epoch && cluster->host.replication(cluster->host.context).has_data)
+        node_role_set_replica(cluster, myself->primary);
+    myself->shard_id = myself->primary->shard_id;
+}
+
+void node_role_shard_received(
+    struct cluster *cluster, struct cluster_node *node, const struct message *message)
+{
+    bool has_id = node_id_is_set(&message->received_shard_id);
+    bool is_primary = !node_id_is_set(&message->primary);
+    bool has_new_epoch = is_primary && message->config_epoch > node->shard_epoch;
+    if (has_new_epoch && (has_id || !node_has(node, NODE_EXTENSIONS))) /* no ID will follow */
+        node->shard_epoch = message->config_epoch;
+    if (!has_id || node_id_equal(&node->shard_id, &message->received_shard_id))
+        return;
+    node->shard_id = message->received_shard_id;
+    node->has_left_shard = false;
+    /* If this node's primary has become a replica in another shard, this node still has the data of
+     * the former one. node_role_set_replica() needs the two IDs to tell that. */
+    if (is_primary && node == cluster->myself->primary)
+        node_role_adopt_shard(cluster, has_new_epoch);
+    else if (is_primary)
+        node_role_shard_learned(cluster, node);
+    cluster_changed_saved(cluster);
 }
 
 void node_role_log_empty(struct cluster *cluster, const struct cluster_node *owner)
@@ -247,7 +277,7 @@ void node_role_check(struct cluster *cluster)
     if (address.ip[0] == '\0' || address.port == 0)
         return;
     if (role->reported && node_id_equal(&role->primary, &primary->id) &&
-        address_equal(&role->address, &address))
+        address_equal(&role->address, &address) && role->data != PRIMARY_DATA_OTHER)
         return;
     effects_follow(&cluster->effects, &primary->id, &address, role->data);
     *role = (struct node_role){ .reported = true,

@@ -38,9 +38,11 @@ void node_role_received(
 /* The node is a primary now, and claims these slots; nothing if it was one. */
 void node_role_mark_primary(
     struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed);
-/* The node, which says that it is a primary, has announced a new shard ID. Its claims may have come
- * first, and so it may turn out to be the successor of this shard's primary only now. */
-void node_role_shard_learned(struct cluster *cluster, struct cluster_node *node);
+/* Reads the shard ID in the node's PING or PONG, if there is one. Its claims may have come first.
+ * So it may turn out only now that the node is the successor of this shard's primary, or that this
+ * node's primary leads another shard, whose data this node lacks. */
+void node_role_shard_received(
+    struct cluster *cluster, struct cluster_node *node, const struct message *message);
 /* Whether the node has taken over slots of this node's shard so recently that more may follow. */
 bool node_role_has_just_succeeded(const struct cluster *cluster, const struct cluster_node *node);
 

@@ -96,22 +96,12 @@ static void receive_update_description(struct cluster *cluster, const struct inc
         snprintf(sender->hostname, sizeof(sender->hostname), "%s", hostname);
         cluster_changed_saved(cluster);
     }
+    node_role_shard_received(cluster, sender, message);
     if (!node_id_is_set(&message->received_shard_id))
         return; /* the sender doesn't know yet that this node understands the later extensions */
     sender->knows_shards = true;
     if (node_set_names(sender, &message->names))
         cluster_changed(cluster);
-    if (node_id_equal(&sender->shard_id, &message->received_shard_id))
-        return;
-    sender->shard_id = message->received_shard_id;
-    sender->has_left_shard = false;
-    /* If this node's primary has become a replica in another shard, this node still has the data of
-     * the former one. node_role.c needs the two IDs to tell that. */
-    if (cluster->myself->primary == sender && !node_id_is_set(&message->primary))
-        cluster->myself->shard_id = sender->shard_id;
-    if (!node_id_is_set(&message->primary))
-        node_role_shard_learned(cluster, sender);
-    cluster_changed_saved(cluster);
 }
 
 static void receive_update_slots(struct cluster *cluster, const struct incoming *in)

@@ -28,7 +28,7 @@ static bool saved_state_restore_node(
     }
     memcpy(node->hostname, saved->hostname, sizeof(node->hostname));
     node->shard_id = node_id_is_set(&saved->shard_id) ? saved->shard_id : saved->id;
-    node->config_epoch = saved->config_epoch;
+    node->config_epoch = node->shard_epoch = saved->config_epoch;
     node->ping_sent = saved->ping_sent != 0 ? cluster->now : 0;
     node->pong_received = saved->pong_received != 0 ? cluster->now : 0;
     node->fail_time = (flags & NODE_FAIL) != 0 ? cluster->now : 0;

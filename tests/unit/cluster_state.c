@@ -864,6 +864,47 @@ Test(cluster_state, a_restarted_primary_does_not_take_back_a_slot_that_it_has_gi
     sim_free(sim);
 }
 
+static void take_over(struct sim *sim, unsigned node)
+{
+    cr_assert(
+        cluster_failover(sim_cluster(sim, node), CLUSTER_FAILOVER_TAKEOVER, sim_now(sim), NULL));
+    sim_apply_effects(sim, node);
+    sim_run(sim, 1000);
+}
+
+static void move_to_shard_and_take_over(struct sim *sim, unsigned node, unsigned primary)
+{
+    struct bytes id = bytes_of(cluster_my_id(sim_cluster(sim, primary))->text);
+    cr_assert(cluster_replicate(sim_cluster(sim, node), id, sim_now(sim), NULL));
+    sim_apply_effects(sim, node);
+    sim_run(sim, 2 * SIM_SYNC_TIME);
+    take_over(sim, node);
+}
+
+static bool has_data(struct sim *sim, unsigned node)
+{
+    const struct cluster_host *host = &sim_cluster(sim, node)->host;
+    return host->replication(host->context).has_data;
+}
+
+/* Node 6 is a replica of node 0, and hears from it first. */
+Test(cluster_state, a_replica_has_no_data_of_the_shard_that_its_primary_has_moved_to)
+{
+    struct sim *sim = sim_create_formed(7, 3, 16);
+    sim_kill(sim, 6);
+    take_over(sim, 3);
+    move_to_shard_and_take_over(sim, 0, 1);
+    sim_kill(sim, 0);
+    sim_start(sim, 0);
+    for (unsigned other = 1; other < 6; other++)
+        sim_cut(sim, other, 6, true);
+    sim_start(sim, 6);
+    cr_assert(has_data(sim, 6));
+    sim_run(sim, SIM_SYNC_TIME / 2);
+    cr_expect_not(has_data(sim, 6));
+    sim_free(sim);
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {
