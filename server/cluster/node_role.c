@@ -5,6 +5,8 @@
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/outgoing.h"
 
+#include <limits.h>
+
 /* ms. The new primary sent its news before this node became its replica, so a short delay is
  * enough. */
 enum { ANNOUNCE_DELAY = 150 };
@@ -31,10 +33,11 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
     if (myself->primary != primary)
         ownership_end_all_moves(cluster); /* the new primary will report its own */
     node_set_primary(myself, primary);
-    if (!node_id_equal(&myself->shard_id, &primary->shard_id)) {
+    bool is_other = !node_id_equal(&myself->shard_id, &primary->shard_id);
+    if (is_other)
         cluster->role.data = PRIMARY_DATA_OTHER;
+    if (is_other || primary->slot_count == 0) /* it was chosen although it has no slots */
         node_role_forget_successions(cluster);
-    }
     myself->shard_id = primary->shard_id;
     manual_failover_end(cluster);
     election_reset(cluster); /* the last one was about another primary */
@@ -64,13 +67,44 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
 /* A primary gets this shard's ID only by having been a replica in the shard. */
 static void node_role_shard_learned(struct cluster *cluster, struct cluster_node *node)
 {
-    const struct cluster_node *primary = node_shard_primary(cluster->myself);
     if (!node_votes(node) || !node_id_equal(&node->shard_id, &cluster->myself->shard_id))
         return;
     node->succeeds = true;
     node->succeeded_time = cluster->now;
-    if (primary->slot_count == 0)
-        node_role_follow_claimer(cluster, node);
+}
+
+/* A former replica of this shard may lead another one by now. The best evidence is the shard ID
+ * that it has announced with its present epoch; then whether it has taken slots of this shard. */
+static int node_role_rate_successor(const struct cluster *cluster, const struct cluster_node *node)
+{
+    int rating = node->succeeded_time != 0;
+    if (node->knows_shards && node->shard_epoch >= node->config_epoch)
+        rating += node_id_equal(&node->shard_id, &cluster->myself->shard_id) ? 2 : -2;
+    return rating;
+}
+
+struct cluster_node *node_role_find_successor(const struct cluster *cluster)
+{
+    struct cluster_node *best = NULL;
+    int best_rating = INT_MIN;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        int rating = node_role_rate_successor(cluster, node);
+        if (!node->succeeds || !node_votes(node) || rating < best_rating)
+            continue;
+        best = rating > best_rating ? node : NULL;
+        best_rating = rating;
+    }
+    return best;
+}
+
+void node_role_follow_successor(struct cluster *cluster, const struct cluster_node *sender)
+{
+    if (sender->succeeded_time == 0 || node_shard_primary(cluster->myself)->slot_count > 0)
+        return;
+    struct cluster_node *successor = node_role_find_successor(cluster);
+    if (successor != NULL)
+        node_role_follow_claimer(cluster, successor);
 }
 
 /* A primary's ID may change while its data stays, as after an upgrade from Redis 7.0. But it can

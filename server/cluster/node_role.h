@@ -26,6 +26,12 @@ void node_role_become_replica(struct cluster *cluster, struct cluster_node *prim
  * slots unassigned and reports the cluster as down. So this node announces its new role a little
  * later. */
 void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *claimer);
+/* The primary that has replaced that of this node's shard. NULL: there is none, or it is not known
+ * yet which of several it is. */
+struct cluster_node *node_role_find_successor(const struct cluster *cluster);
+/* After a PING or PONG, which may have shown who the successor is: follows that node if the primary
+ * of this node's shard has no slots left. */
+void node_role_follow_successor(struct cluster *cluster, const struct cluster_node *sender);
 void node_role_tick(struct cluster *cluster);
 /* Tells replication with an effect if the role, the primary or its address has changed. */
 void node_role_check(struct cluster *cluster);

@@ -205,11 +205,9 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
 static struct cluster_node *ownership_choose_primary(
     struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
 {
-    if (claimer->succeeds)
-        return claimer;
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        if (cluster->nodes.items[i]->succeeds && node_votes(cluster->nodes.items[i]))
-            return cluster->nodes.items[i];
+    struct cluster_node *successor = node_role_find_successor(cluster);
+    if (successor != NULL || claimer->succeeds)
+        return successor;
     if (cluster->host.count_all_keys(cluster->host.context) > 0)
         return NULL;
     /* A failover takes all slots at once, and the claimer has no others. Then the replicas have to

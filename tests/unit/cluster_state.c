@@ -905,6 +905,31 @@ Test(cluster_state, a_replica_has_no_data_of_the_shard_that_its_primary_has_move
     sim_free(sim);
 }
 
+/* Node 3 replaces node 0. Its sibling, node 6, moves to another shard, takes over there, gets a slot
+ * of node 0, and fails. Node 0 hears of all that from the other primaries first. */
+Test(cluster_state, a_former_replica_that_leads_another_shard_is_not_the_successor)
+{
+    for (unsigned slot = 0; slot < 2; slot++) { /* decides which UPDATE comes last */
+        struct sim *sim = sim_create_formed(7, 3, 16);
+        sim_kill(sim, 0);
+        take_over(sim, 3);
+        move_to_shard_and_take_over(sim, 6, 1);
+        move_empty_slot(sim, slot, 3, 6);
+        sim_run(sim, 500);
+        sim_kill(sim, 1);
+        sim_kill(sim, 4);
+        sim_kill(sim, 6);
+        sim_cut(sim, 3, 0, true);
+        sim_start(sim, 0);
+        sim_run(sim, 1000);
+        cr_expect_null(sim_cluster(sim, 0)->myself->primary);
+        sim_heal(sim);
+        sim_run(sim, TIMEOUT);
+        cr_expect_eq(sim_cluster(sim, 0)->myself->primary, sim_node_seen_by(sim, 0, 3));
+        sim_free(sim);
+    }
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {
