@@ -253,6 +253,7 @@ void election_take_over(struct cluster *cluster)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
+    ownership_mark_foreign_keys(cluster);
     outgoing_pong_to_all_before(cluster, old);
     manual_failover_end(cluster);
 }

@@ -21,7 +21,8 @@
  *     would undo its deletions. Their slots are reported as *leftovers* until they are empty or
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
  *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
- *     since that may be a source which has resumed writes (handover.c).
+ *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
+ *     that a promoted replica has in other shards' slots, unless it is importing them.
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
@@ -132,6 +133,15 @@ void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_left
     (is_leftover ? slot_set_add : slot_set_remove)(&cluster->slots.leftovers, slot);
     slot_moves_changed(cluster, slot);
     cluster_changed_saved(cluster);
+}
+
+void ownership_mark_foreign_keys(struct cluster *cluster)
+{
+    const struct ownership *slots = &cluster->slots;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slots->owner[slot] != cluster->myself && slots->importing_from[slot] == NULL &&
+            cluster->host.count_keys(cluster->host.context, slot) > 0)
+            ownership_set_leftover(cluster, slot, true);
 }
 
 void ownership_end_all_moves(struct cluster *cluster)

@@ -930,6 +930,23 @@ Test(cluster_state, a_former_replica_that_leads_another_shard_is_not_the_success
     }
 }
 
+Test(cluster_state, keys_of_a_promoted_replica_in_other_slots_are_leftovers_unless_it_imports_them)
+{
+    enum { OWN = 0, FOREIGN = SLOT_COUNT / 2, IMPORTED };
+    struct sim *sim = sim_create_formed(4, 3, 16);
+    cr_assert(sim_set_slot(sim, 0, IMPORTED, CLUSTER_SETSLOT_IMPORTING, 1, NULL));
+    sim_run(sim, 100);
+    sim_kill(sim, 0);
+    sim_set_keys(sim, 3, OWN, true);
+    sim_set_keys(sim, 3, FOREIGN, true);
+    sim_set_keys(sim, 3, IMPORTED, true);
+    take_over(sim, 3);
+    const struct slot_set *leftovers = &sim_cluster(sim, 3)->slots.leftovers;
+    cr_expect(slot_set_has(leftovers, FOREIGN));
+    cr_expect_eq(slot_set_count(leftovers), 1);
+    sim_free(sim);
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {
