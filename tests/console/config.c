@@ -165,16 +165,19 @@ Test(console_config, the_password_stays_if_protected_mode_needs_it)
 }
 
 /* The node may have the new value, so this is the change to undo, and not the one before it. */
-Test(console_config, a_change_without_a_reply_can_be_undone)
+Test(console_config, a_change_without_a_reply_can_be_undone, CASE_TEST)
 {
-    struct node *node = node_start_owner("");
-    int port = node_port(node);
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *node = cluster->nodes[1];
+    int port = cluster_first_port(cluster);
     cr_assert_eq(slotctl("-p %d --yes config set masteruser ann", port), 0, "%s", slotctl_output);
-    struct terminal *terminal = terminal_start(
-        300, 24, "", "%s -p %d --timeout 4.5 config set masteruser -- -bob", console_path(), port);
+    struct terminal *terminal =
+        terminal_start(300, 24, "", "%s -p %d --timeout 4.5 config set masteruser --at %d -- -bob",
+            console_path(), port, node_port(node));
     terminal_wait(terminal, SHOW_MS, "Change it?");
     node_pause(node);
-    press(terminal, "y Enter", "may have the new value");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "may have the new value");
     terminal_wait(terminal, SHOW_MS, "4.5 s");
     node_resume(node);
     terminal_end(terminal);
