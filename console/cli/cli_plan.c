@@ -10,6 +10,7 @@
 #include "console/client/reply.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
+#include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/step_move_others.h"
@@ -62,8 +63,10 @@ static bool cli_plan_check_members(struct cli *cli)
     if (cli->model == NULL)
         return true;
     uint64_t before = cli->model->membership_changes;
-    if (cli_model(cli) == NULL)
+    if (!model_poll_refresh_reachable(cli->model)) {
+        cli_fail(cli, CLI_NOT_CONFIRMED, "interrupted: nothing was changed");
         return false;
+    }
     if (cli->model->membership_changes != before)
         cli_fail(cli, CLI_NOT_CONFIRMED,
             "nothing was changed, because nodes have joined or left the cluster since you were "

@@ -223,6 +223,25 @@ static bool poll_is_refreshed(void *context)
     return refreshing->model->rounds >= refreshing->rounds;
 }
 
+static bool poll_has_reached_all(void *context)
+{
+    const struct refreshing *refreshing = context;
+    const struct model *model = refreshing->model;
+    bool all = true;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        all &= node->probe == NULL || model_node_is_lost(node) ||
+               probe_has_finished(node->probe, model->poll->round_started);
+    }
+    return all || poll_is_refreshed(context);
+}
+
+bool model_poll_refresh_reachable(struct model *model)
+{
+    struct refreshing refreshing = { model, model_poll_request_round(model) };
+    return client_run_until(model->poll->probing.client, poll_has_reached_all, &refreshing, -1);
+}
+
 bool model_poll_refresh(struct model *model, struct error *error)
 {
     struct refreshing refreshing = { model, model_poll_request_round(model) };
