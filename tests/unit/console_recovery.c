@@ -427,7 +427,7 @@ Test(console_recovery, the_majority_is_not_restored_while_an_outdated_replica_wo
     lose_majority(20, 900);
     int replica = fake_cluster_find(model, 7005);
     cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
-    cr_expect_eq(strstr(advice_for(7002), "start 7002 again"), advice_for(7002));
+    cr_expect_eq(strstr(advice_for(7002), "run SAVE on 7004"), advice_for(7002));
     cr_expect_not(fix_takes_over(5460));
     cr_expect(fix_takes_over(10922));
     expect_plan_refused(
