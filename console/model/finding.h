@@ -101,7 +101,7 @@ struct finding {
     struct node_id repair_node; /* of the repair; empty: none */
     enum setting setting;       /* the directive concerned; SETTING_COUNT: none */
     char text[400];             /* a sentence without a full stop */
-    char advice[1024];          /* what to do; empty: no action is needed, or none is known */
+    char advice[3072];          /* what to do; empty: no action is needed, or none is known */
 };
 
 /* Texts by value, for printf. */
