@@ -44,31 +44,37 @@ static void findings_find_last_copy(
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
-        bool was_empty = recovery_came_back_empty(primary, model->nodes[i]);
-        if (primary->figures.keys > 0 &&
-            (was_empty || recovery_has_moved_on(primary, model->nodes[i]))) {
+        if (primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i])) {
             finding_advise(finding,
-                "the primary %s restarted %s, and has accepted writes since. Before you "
+                "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
                 "restore FILE --missing. Then restart %s, so that slotctl no longer protects its "
                 "keys",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
-                was_empty ? "without data" : "from an old file", finding->name,
-                finding_command(model, primary).text, finding->name);
+                finding->name, finding_command(model, primary).text, finding->name);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
-        if (primary->figures.keys > 0)
+        char instead[2 * sizeof save] = "";
+        struct format uptime;
+        /* Expired keys advance the offset as writes do, so only the user knows which is worse. */
+        if (primary->figures.keys > 0) {
+            text_print(instead, sizeof instead,
+                ". This undoes changes to existing keys since the primary started %s ago. If those "
+                "matter more than the changes that it has lost, instead run SAVE on %s, add the "
+                "keys of its RDB file with slotctl restore FILE --missing, and restart it",
+                format_duration(&uptime, primary->figures.uptime * 1000), finding->name);
             text_print(save.text, sizeof save.text,
                 "save the primary's keys, so that slotctl restore FILE --missing can add them "
                 "later: redis-cli -h %s "
                 "-p %u --rdb FILE. Then ",
                 primary->address.ip, primary->address.port);
+        }
         finding_advise(finding,
             "%s%sunless clients have deleted these keys, %slet %s take over before you repair its "
-            "connection: %s failover %s --takeover",
+            "connection: %s failover %s --takeover%s",
             room.text, room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
-            finding_command(model, model->nodes[i]).text, finding->name);
+            finding_command(model, model->nodes[i]).text, finding->name, instead);
     }
 }
 

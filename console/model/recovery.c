@@ -176,14 +176,6 @@ static bool recovery_has_gone_back(
                (missed % PING_BYTES != 0 || had_fewer));
 }
 
-bool recovery_has_moved_on(const struct model_node *primary, const struct model_node *replica)
-{
-    const struct model_figures *its = &primary->figures;
-    int64_t missed = recovery_count_missed_bytes(its, &replica->figures);
-    int64_t written = its->offset + 1 - its->second_offset;
-    return missed > 0 && written > missed && written % PING_BYTES != 0;
-}
-
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
  * an expiry may have expired there, unless it has come back empty. Keys that it has received since
  * its restart don't replace the old ones, however many there are. */

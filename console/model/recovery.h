@@ -96,9 +96,6 @@ bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection.
  * All keys that it has are then newer than those of the replica. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);
-/* Whether the primary has been restarted from an old file, and has written more to its replication
- * stream since than it lost. A takeover would then undo more than it saves. */
-bool recovery_has_moved_on(const struct model_node *primary, const struct model_node *replica);
 /* For a last copy: false if its primary may also have been started just before they last
  * synchronized, and has been running since. */
 bool recovery_is_restart_certain(

@@ -357,14 +357,11 @@ Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
     say(7001, scratch_printf(back, ALL));
     cr_expect(recovery_is_last_copy(model, replica), "the file lacks 50 bytes");
     struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7001)]->figures;
-    for (int written = 50; written <= 5 * 14; written += 10) { /* as much, more, only PINGs */
-        figures->offset = 49 + written;
-        fake_cluster_update(model);
-        const char *advice = fake_cluster_finding(model, "last-copy")->advice;
-        cr_expect_not_null(
-            strstr(advice, written != 60 ? "let 7005 take over" : "run SAVE on 7005"), "%s",
-            advice);
-    }
+    figures->offset = 5000; /* clients have written, or keys have expired */
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+    cr_expect_not_null(strstr(advice, "let 7005 take over"), "%s", advice);
+    cr_expect_not_null(strstr(advice, "instead run SAVE on 7005"), "%s", advice);
     figures->second_offset = 100 - 3 * 14;
     cr_expect_not(recovery_is_last_copy(model, replica), "the file may lack only PINGs");
     figures->loaded_keys = FILE_KEYS;
