@@ -193,10 +193,20 @@ static void findings_find_no_link(
         finding->cause = finding_explaining(findings, &node->primary);
         if (finding->cause == NULL && recovery_is_last_copy(model, i))
             finding->cause = finding_explaining(findings, &node->id);
-        if (finding->cause == NULL && !node->syncs)
-            finding_advise(finding, "%s", advice);
-        if (finding->cause == NULL && login)
+        if (finding->cause != NULL)
+            continue;
+        struct format own, its;
+        if (recovery_may_have_more(model, i))
+            finding_advise(finding,
+                "first run SAVE on %s and copy its RDB file (for slotctl restore FILE --missing): "
+                "it may have writes that its primary lacks, and a synchronization would delete "
+                "them (it has %s, and its primary has %s). Then %s",
+                finding->name, format_keys(&own, node->figures.keys),
+                format_count(&its, model->nodes[primary]->figures.keys), advice);
+        else if (login)
             finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
+        else if (!node->syncs)
+            finding_advise(finding, "%s", advice);
     }
 }
 

@@ -176,22 +176,43 @@ static bool recovery_has_gone_back(
                (missed % PING_BYTES != 0 || had_fewer));
 }
 
-/* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
- * an expiry may have expired there, unless it has come back empty. Keys that it has received since
- * its restart don't replace the old ones, however many there are. */
-bool recovery_is_last_copy(const struct model *model, int replica)
+/* The primary of a disconnected replica whose keys a synchronization would replace with another
+ * history; or NULL. A primary with the same replication ID has everything that its replica has. */
+static const struct model_node *recovery_find_diverged_primary(
+    const struct model *model, const struct model_node *node)
 {
-    const struct model_node *node = model->nodes[replica];
     int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (index == MODEL_NOBODY || !finding_has_figures(node) ||
         !finding_has_figures(model->nodes[index]) || node->figures.keys <= 0)
-        return false;
+        return NULL;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
-    bool lacks = own->keys - own->expires > 2 * its->keys || recovery_has_gone_back(its, own) ||
-                 recovery_came_back_empty(model->nodes[index], node);
-    return !own->link_up && !node->syncs && !own->loading && !its->loading && !its->replica &&
-           model->nodes[index]->slot_count > 0 && lacks && strcmp(own->replid, its->replid) != 0 &&
-           !model_has_other_data(model, node);
+    bool has_diverged = !own->link_up && !node->syncs && !own->loading && !its->loading &&
+                        !its->replica && model->nodes[index]->slot_count > 0 &&
+                        strcmp(own->replid, its->replid) != 0 && !model_has_other_data(model, node);
+    return has_diverged ? model->nodes[index] : NULL;
+}
+
+bool recovery_may_have_more(const struct model *model, int replica)
+{
+    const struct model_node *primary = recovery_find_diverged_primary(model, model->nodes[replica]);
+    if (primary == NULL)
+        return false;
+    const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
+    if (strcmp(its->replid2, own->replid) == 0)
+        return recovery_count_missed_bytes(its, own) > 0;
+    return own->offset > its->offset || own->keys - own->expires > its->keys - its->expires;
+}
+
+/* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it
+ * has received since its restart don't replace the old ones, however many there are. */
+bool recovery_is_last_copy(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica],
+                            *primary = recovery_find_diverged_primary(model, node);
+    const struct model_figures *own = &node->figures;
+    return primary != NULL && (own->keys - own->expires > 2 * primary->figures.keys ||
+                                  recovery_has_gone_back(&primary->figures, own) ||
+                                  recovery_came_back_empty(primary, node));
 }
 
 int recovery_find_last_copy(const struct model *model, int primary)

@@ -91,6 +91,10 @@ void recovery_advise(const struct model *model, int primary, const struct recove
  * keys, or was restarted with older data or none: a synchronization would delete them, as would a
  * reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
+/* Whether the replica isn't connected to its primary, which answers, and offsets or key counts
+ * suggest that a synchronization would delete writes. Unlike a last copy, it may also be the
+ * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
+bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the node is known to have loaded no keys since its start, from a file or a primary. */
 bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection.

@@ -371,6 +371,39 @@ Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
     cr_expect(recovery_is_last_copy(model, replica));
 }
 
+/* Neither node shows since when they have been disconnected: the replica was restarted, too. */
+Test(console_recovery, a_replica_that_may_have_more_is_saved_before_it_is_reconnected)
+{
+    static const struct {
+        const char *replid, *replid2;
+        int offset, keys;
+        bool saves;
+    } primaries[] = {
+        { "new", "old", 50, ALL, true },           /* it has loaded an old file */
+        { "new", "old", 99, FILE_KEYS, false },    /* clients have deleted keys since its restart */
+        { "old", "older", 500, FILE_KEYS, false }, /* it was not restarted */
+        { "newer", "new", 500, FILE_KEYS, true },  /* it was restarted twice */
+        { "newer", "new", 50, ALL, true },
+        { "newer", "new", 500, ALL, false },
+    };
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:-1");
+    setting_keep(&replica->settings, BYTES("masterauth"), BYTES("stale"));
+    setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("requirepass"),
+        BYTES("new"));
+    for (size_t p = 0; p < sizeof primaries / sizeof *primaries; p++) {
+        say(7001, scratch_printf("master_replid:%s\r\nmaster_replid2:%s\r\nmaster_repl_offset:%"
+                                 "d\r\nsecond_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n",
+                      primaries[p].replid, primaries[p].replid2, primaries[p].offset,
+                      primaries[p].offset + 1, primaries[p].keys));
+        fake_cluster_update(model);
+        const struct finding *finding = fake_cluster_finding(model, "replica-not-connected");
+        cr_expect_eq(strstr(finding->advice, "first run SAVE on 7005") != NULL, primaries[p].saves,
+            "%zu: %s", p, finding->advice);
+        cr_expect_eq(finding->repair, primaries[p].saves ? REPAIR_NONE : REPAIR_LOGIN, "%zu", p);
+    }
+}
+
 /* --- the order of shards --- */
 
 static const char *advice_for(int port)
