@@ -328,15 +328,6 @@ static bool recovery_syncs_every_write(const struct model_node *node)
     return strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
 }
 
-/* Whether the replica has writes from after the primary was last seen, which its append-only file
- * may lack. */
-static bool recovery_may_be_ahead_of_aof(
-    const struct model_node *primary, const struct model_node *replica)
-{
-    return !recovery_syncs_every_write(primary) && recovery_has_followed(primary, replica) &&
-           replica->figures.offset > recovery_last_known(primary).offset;
-}
-
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -381,11 +372,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             recovery.rival = replicas[r];
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
-    recovery.takes_over =
-        recovery.disk != RECOVERY_DISK_FULL
-            ? recovery.copy != RECOVERY_NO_COPY
-            : recovery.copy == RECOVERY_FULL_COPY &&
-                  recovery_may_be_ahead_of_aof(node, model->nodes[recovery.replica]);
+    recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
         !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
@@ -757,8 +744,6 @@ static struct finding_text recovery_reason(
         return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         return (struct finding_text){ "may come back without its data" };
-    if (recovery->disk == RECOVERY_DISK_FULL)
-        return (struct finding_text){ "may have lost the last writes if its host has crashed" };
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
         return (struct finding_text){ "has only its last RDB file" };
     text_print(text.text, sizeof text.text,
@@ -805,11 +790,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
             "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
             name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
-    if (recovery->disk == RECOVERY_DISK_FULL)
-        text_print(file.text, sizeof file.text,
-            "copy the append-only file of %s (it may have writes that %s lacks), and ", name.text,
-            replica.text);
-    else if (recovery->disk != RECOVERY_DISK_EMPTY)
+    if (recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
             "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
             "%s lacks), and ",

@@ -955,7 +955,7 @@ Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
         int offset;
         const char *advice, *alternative;
     } cases[] = {
-        { "everysec", 500, "copy the append-only file of 7001", "copy the files of 7001" },
+        { "everysec", 500, "run SAVE on 7005", "it is safer to back up the replica's keys" },
         { "everysec", 100, "run SAVE on 7005", "it is safer to back up the replica's keys" },
         { "no", 99, "run SAVE on 7005", "it is safer to back up the replica's keys" },
         { "always", 500, "start 7001 again", "it is safer to start 7001 again" },
