@@ -385,8 +385,8 @@ static void findings_find_few_replicas(
         if (reason != NULL && reason->advice[0] != '\0') {
             char until_then[sizeof finding->advice];
             memcpy(until_then, finding->advice, sizeof until_then);
-            finding_advise(finding, "%s first: %.400s; to accept writes until then: %.400s",
-                reason->name, reason->advice, until_then);
+            finding_advise(finding, "%s first: %s; to accept writes until then: %s", reason->name,
+                reason->advice, until_then);
         }
     }
 }

@@ -482,6 +482,20 @@ Test(console_recovery, elections_are_disabled_if_no_order_of_shards_is_safe)
     cr_expect(fix_takes_over(5460));
 }
 
+Test(console_recovery, long_advice_is_not_cut_off)
+{
+    lose_majority(900, 900);
+    for (size_t i = 0; i < model->node_count; i++) {
+        snprintf(model->nodes[i]->address.ip, sizeof model->nodes[i]->address.ip,
+            "2001:db8:1:2:3:4:5:%zu", i);
+        model->nodes[i]->figures.aof = MODEL_AOF_UNCERTAIN;
+    }
+    findings_update(model, model->merged_at, model->merged_wall);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "fix slots-not-served"), "%s", advice);
+    cr_expect_gt(strlen(advice), 1024, "%s", advice);
+}
+
 Test(console_recovery, only_an_election_that_loses_keys_delays_another_shard)
 {
     lose_majority(20, 20);
