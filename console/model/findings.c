@@ -17,7 +17,9 @@
 static void findings_advise_start(const struct model *model, char *text, size_t size)
 {
     enum recovery_disk least = RECOVERY_DISK_FULL;
-    text_print(text, size, "start the nodes");
+    text_print(text, size,
+        "start the nodes, but first copy the files of any replicas: they may have writes that "
+        "their primaries have lost in a crash");
     for (int i = 0; i < (int)model->node_count; i++) {
         if (model->nodes[i]->slot_count == 0)
             continue;

@@ -258,7 +258,7 @@ Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node
     set_saving(7001, "", "yes");
     fake_cluster_update(model);
     advice = fake_cluster_finding(model, "no-answer")->advice;
-    cr_expect_not_null(strstr(advice, "otherwise start the nodes"), "%s", advice);
+    cr_expect_not_null(strstr(advice, "start the nodes, but first copy the files"), "%s", advice);
 }
 
 /* Gives 7001 these fields of INFO persistence, and returns what it would load after a restart. */
