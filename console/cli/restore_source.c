@@ -92,12 +92,22 @@ static bool restore_source_list(
     const struct dirent *entry;
     if (folder == NULL)
         return error_set(error, "%s can't be read: %s", path, strerror(errno));
+    bool has_aof = false;
     while ((entry = readdir(folder)) != NULL && source->count < FILES_MAX) {
-        size_t len = strlen(entry->d_name);
-        if (len > 4 && strcmp(entry->d_name + len - 4, ".rdb") == 0)
+        const char *suffix = strrchr(entry->d_name, '.');
+        if (suffix == NULL || suffix == entry->d_name)
+            continue;
+        has_aof |= strcmp(suffix, ".aof") == 0;
+        if (strcmp(suffix, ".rdb") == 0)
             restore_source_add(source, path, entry->d_name);
     }
     closedir(folder);
+    if (has_aof) /* the RDB file beside it may be only its base */
+        return error_set(error,
+            "%s contains an append-only file, which can't be restored: start a separate server "
+            "with a copy of it, run SAVE there, and restore that RDB file. The RDB files in this "
+            "directory can be restored one by one, but may lack later writes",
+            path);
     if (source->count == 0)
         return error_set(error, "%s has no RDB file (*.rdb)", path);
     qsort(source->files, source->count, sizeof *source->files, restore_source_compare);
