@@ -105,6 +105,8 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
         sscanf(other->figures.version, "%15s %u.%u", other_program, &other_major, &other_minor) !=
             3)
         return true;
+    if (strcmp(program, "valkey") == 0 && strcmp(other_program, "redis") == 0)
+        return other_major < 7 || (other_major == 7 && other_minor <= 2);
     if (strcmp(program, other_program) != 0)
         return strcmp(program, "slotd") == 0 || strcmp(other_program, "slotd") == 0;
     return major > other_major || (major == other_major && minor >= other_minor);

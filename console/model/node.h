@@ -323,7 +323,7 @@ enum model_saving model_node_saving(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
- * if one is Redis and the other Valkey, or if it lacks JSON. */
+ * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show
  * whether a module is in use. */

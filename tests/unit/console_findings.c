@@ -267,6 +267,10 @@ Test(console_findings, tell_that_a_replica_fails_to_load_every_full_sync)
     cr_expect_null(fake_cluster_finding(model, "full-syncs-repeat"));
     strcpy(replica->figures.version, "valkey 9.1.2");
     cr_expect_not(model_cannot_load(model, replica));
+    strcpy(primary->figures.version, "redis 7.2.5");
+    cr_expect_not(model_cannot_load(model, replica));
+    strcpy(primary->figures.version, "redis 7.4.0");
+    cr_expect(model_cannot_load(model, replica));
 }
 
 /* With stop-writes-on-bgsave-error no, a node takes writes after a failed save. */
