@@ -74,6 +74,25 @@ static bool last_seen_keep_node(
                    (int)lost_keys_first_slot(node), "saving", (int)saving)) == 0;
 }
 
+/* Brings the entry of a node that no longer answers up to its last answer, because other consoles
+ * need that offset to tell whether its replicas are outdated. The entry of an earlier process
+ * stays, as lost keys are counted against it. Returns whether the entry has changed. */
+static bool last_seen_keep_lost_node(
+    json_t *all, const struct model *model, const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    const struct model_figures *figures = &node->figures;
+    if (!model_node_is_lost(node) || node->figures_at == 0 || seen->wall == 0 ||
+        figures->keys < 0 || strcmp(seen->run_id, node->run_id) != 0 ||
+        strcmp(seen->replid, figures->replid) != 0 || seen->offset >= figures->offset)
+        return false;
+    int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
+    return json_object_update_new(json_object_get(json_object_get(all, node->id.text), "seen"),
+               json_pack("{s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "keys",
+                   (json_int_t)figures->keys, "expires", (json_int_t)figures->expires, "offset",
+                   (json_int_t)figures->offset)) == 0;
+}
+
 /* --- Losses --- */
 
 struct last_seen_losses {
@@ -244,6 +263,8 @@ void last_seen_update(struct model *model, bool reports)
         if (result != LOST_KEYS_UNDECIDED)
             changed |=
                 last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, model->nodes[i]);
+        else
+            changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);
     }
     for (size_t i = 0; i < model->node_count; i++)
         if (node_id_is_set(&model->nodes[i]->id))

@@ -360,6 +360,23 @@ Test(console_repairs, slots_are_not_assigned_if_a_forgotten_node_was_seen_with_t
     expect_assignment("should have about 3 keys");
 }
 
+Test(console_repairs, the_last_answer_of_a_lost_node_is_remembered)
+{
+    static const char info[] =
+        "run_id:a\r\nmaster_replid:b\r\nmaster_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n";
+    setenv("XDG_STATE_HOME", scratch_folder(), 1);
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int index = fake_cluster_find(model, 7001);
+    model_build_info(model, index, bytes_of(scratch_printf(info, 100, 300)), 1000);
+    last_seen_update(model, false);
+    model_build_info(model, index, bytes_of(scratch_printf(info, 200, 500)), 1000);
+    fake_cluster_silence(model, 7001);
+    last_seen_update(model, false);
+    last_seen_update(model, false); /* reads what was saved */
+    const struct model_last_seen *seen = &model->nodes[index]->last_seen;
+    cr_expect(seen->offset == 200 && seen->keys == 500 && seen->slots == 5461);
+}
+
 /* The only host has no memory for a higher limit. */
 Test(console_repairs, a_full_memory_is_shared_with_others)
 {
