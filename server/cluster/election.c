@@ -249,11 +249,14 @@ static void election_begin(struct cluster *cluster)
 void election_take_over(struct cluster *cluster)
 {
     struct cluster_node *old = cluster->myself->primary;
+    struct cluster_replication link = cluster->host.replication(cluster->host.context);
     node_role_become_primary(cluster);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
-    ownership_mark_foreign_keys(cluster);
+    /* Keys that came from the old primary may be the only copy, as in an unfinished import. */
+    if (link.age < 0 || link.primary_lost_data)
+        ownership_mark_foreign_keys(cluster);
     outgoing_pong_to_all_before(cluster, old);
     manual_failover_end(cluster);
 }

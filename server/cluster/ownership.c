@@ -22,7 +22,8 @@
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
  *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
  *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
- *     that a promoted replica has in other shards' slots, unless it is importing them.
+ *     in other shards' slots of a replica that takes over without having synchronized with the
+ *     primary, unless it is importing them.
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
