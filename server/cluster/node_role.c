@@ -5,8 +5,6 @@
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/outgoing.h"
 
-#include <limits.h>
-
 /* ms. The new primary sent its news before this node became its replica, so a short delay is
  * enough. */
 enum { ANNOUNCE_DELAY = 150 };
@@ -74,7 +72,8 @@ static void node_role_shard_learned(struct cluster *cluster, struct cluster_node
 }
 
 /* A former replica of this shard may lead another one by now. The best evidence is the shard ID
- * that it has announced with its present epoch; then whether it has taken slots of this shard. */
+ * that it has announced with its present epoch; then whether it has taken slots of this shard.
+ * A negative rating rules the node out. */
 static int node_role_rate_successor(const struct cluster *cluster, const struct cluster_node *node)
 {
     int rating = node->succeeded_time != 0;
@@ -83,19 +82,26 @@ static int node_role_rate_successor(const struct cluster *cluster, const struct 
     return rating;
 }
 
+/* Whether the shard ID that belongs to the node's present epoch is likely to arrive soon. */
+static bool node_role_awaits_shard(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->shard_epoch < node->config_epoch && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+           cluster->now - node->config_epoch_time < cluster->config.node_timeout;
+}
+
 struct cluster_node *node_role_find_successor(const struct cluster *cluster)
 {
     struct cluster_node *best = NULL;
-    int best_rating = INT_MIN;
+    int best_rating = -1;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
         int rating = node_role_rate_successor(cluster, node);
-        if (!node->succeeds || !node_votes(node) || rating < best_rating)
+        if (!node->succeeds || !node_votes(node) || rating < 0 || rating < best_rating)
             continue;
         best = rating > best_rating ? node : NULL;
         best_rating = rating;
     }
-    return best;
+    return best != NULL && !node_role_awaits_shard(cluster, best) ? best : NULL;
 }
 
 void node_role_follow_successor(struct cluster *cluster, const struct cluster_node *sender)
@@ -149,6 +155,8 @@ void node_role_log_empty(struct cluster *cluster, const struct cluster_node *own
 void node_role_tick(struct cluster *cluster)
 {
     struct node_role *role = &cluster->role;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        node_role_follow_successor(cluster, cluster->nodes.items[i]);
     if (role->announce_time == 0 || cluster->now < role->announce_time)
         return;
     role->announce_time = 0;

@@ -930,20 +930,43 @@ Test(cluster_state, a_former_replica_that_leads_another_shard_is_not_the_success
     }
 }
 
-Test(cluster_state, keys_of_a_promoted_replica_in_other_slots_are_leftovers_unless_it_imports_them)
+/* A replica that was in sync may have them from an import that its primary didn't report. */
+Test(cluster_state, keys_in_other_slots_are_leftovers_after_a_takeover_without_a_sync)
 {
-    enum { OWN = 0, FOREIGN = SLOT_COUNT / 2, IMPORTED };
+    enum { OWN = 0, FOREIGN = SLOT_COUNT / 2 };
+    for (unsigned restarts = 0; restarts < 2; restarts++) {
+        struct sim *sim = sim_create_formed(4, 3, 16);
+        sim_kill(sim, 0);
+        if (restarts > 0) {
+            sim_kill(sim, 3);
+            sim_start(sim, 3);
+        }
+        sim_set_keys(sim, 3, OWN, true);
+        sim_set_keys(sim, 3, FOREIGN, true);
+        take_over(sim, 3);
+        const struct slot_set *leftovers = &sim_cluster(sim, 3)->slots.leftovers;
+        cr_expect_eq(slot_set_has(leftovers, FOREIGN), restarts > 0);
+        cr_expect_eq(slot_set_count(leftovers), restarts);
+        sim_free(sim);
+    }
+}
+
+Test(cluster_state, a_node_that_announces_another_shard_is_no_successor)
+{
     struct sim *sim = sim_create_formed(4, 3, 16);
-    cr_assert(sim_set_slot(sim, 0, IMPORTED, CLUSTER_SETSLOT_IMPORTING, 1, NULL));
-    sim_run(sim, 100);
-    sim_kill(sim, 0);
-    sim_set_keys(sim, 3, OWN, true);
-    sim_set_keys(sim, 3, FOREIGN, true);
-    sim_set_keys(sim, 3, IMPORTED, true);
+    struct cluster_node *node = sim_node_seen_by(sim, 0, 3);
     take_over(sim, 3);
-    const struct slot_set *leftovers = &sim_cluster(sim, 3)->slots.leftovers;
-    cr_expect(slot_set_has(leftovers, FOREIGN));
-    cr_expect_eq(slot_set_count(leftovers), 1);
+    sim_run(sim, TIMEOUT);
+    node->succeeds = true;
+    cr_assert_eq(node_role_find_successor(sim_cluster(sim, 0)), node);
+    node->shard_id = sim_node_seen_by(sim, 0, 1)->shard_id;
+    cr_expect_null(node_role_find_successor(sim_cluster(sim, 0)));
+
+    node->shard_epoch--; /* only its claim has arrived */
+    node->config_epoch_time = sim_now(sim);
+    cr_expect_null(node_role_find_successor(sim_cluster(sim, 0)));
+    node->config_epoch_time -= SIM_TIMEOUT + 1000;
+    cr_expect_eq(node_role_find_successor(sim_cluster(sim, 0)), node);
     sim_free(sim);
 }
 
