@@ -94,6 +94,7 @@ static bool restore_source_list(
         return error_set(error, "%s can't be read: %s", path, strerror(errno));
     bool has_aof = false;
     while ((entry = readdir(folder)) != NULL && source->count < FILES_MAX) {
+        has_aof |= strcmp(entry->d_name, "appendonlydir") == 0; /* the default of appenddirname */
         const char *suffix = strrchr(entry->d_name, '.');
         if (suffix == NULL || suffix == entry->d_name)
             continue;
@@ -102,7 +103,7 @@ static bool restore_source_list(
             restore_source_add(source, path, entry->d_name);
     }
     closedir(folder);
-    if (has_aof) /* the RDB file beside it may be only its base */
+    if (has_aof) /* the RDB file beside it may be old, or only its base */
         return error_set(error,
             "%s contains an append-only file, which can't be restored: start a separate server "
             "with a copy of it, run SAVE there, and restore that RDB file. The RDB files in this "
