@@ -198,9 +198,7 @@ bool recovery_may_have_more(const struct model *model, int replica)
     if (primary == NULL)
         return false;
     const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
-    if (strcmp(its->replid2, own->replid) == 0)
-        return recovery_count_missed_bytes(its, own) > 0;
-    return own->offset > its->offset || own->keys - own->expires > its->keys - its->expires;
+    return strcmp(its->replid2, own->replid) != 0 || recovery_count_missed_bytes(its, own) > 0;
 }
 
 /* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it

@@ -91,8 +91,8 @@ void recovery_advise(const struct model *model, int primary, const struct recove
  * keys, or was restarted with older data or none: a synchronization would delete them, as would a
  * reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
-/* Whether the replica isn't connected to its primary, which answers, and offsets or key counts
- * suggest that a synchronization would delete writes. Unlike a last copy, it may also be the
+/* Whether the replica isn't connected to its primary, which answers, and the replication IDs and
+ * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the node is known to have loaded no keys since its start, from a file or a primary. */

@@ -384,7 +384,7 @@ Test(console_recovery, a_replica_that_may_have_more_is_saved_before_it_is_reconn
         { "old", "older", 500, FILE_KEYS, false }, /* it was not restarted */
         { "newer", "new", 500, FILE_KEYS, true },  /* it was restarted twice */
         { "newer", "new", 50, ALL, true },
-        { "newer", "new", 500, ALL, false },
+        { "newer", "new", 500, ALL, true }, /* new writes may have made up for the lost ones */
     };
     struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:-1");
