@@ -149,16 +149,35 @@ static void build_find_outdated(
     }
 }
 
-/* Whether the view has a node that `other` lacks, and that is, or is not, a member in the model. */
-static bool build_has_more(const struct model *model, const struct model_view *view,
-    const struct model_view *other, bool is_member)
+static bool build_is_known_to_all(const struct model *model, const struct node_id *id)
 {
-    for (size_t i = 0; i < view->line_count; i++) {
-        const struct model_view_node *line = view->lines[i].node;
-        if ((line->flags & NODE_HANDSHAKE) || model_view_find(other, &line->id, i) != NULL)
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->member && node->has_view && node->contact == MODEL_ANSWERED &&
+            model_view_find(&node->view, id, 0) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* Whether a member's new view has a new node, or lacks one that all members knew. What the model
+ * already shows doesn't count: gossip takes a while, and for a minute after CLUSTER FORGET, Valkey
+ * keeps admitting and dropping the node. */
+static bool build_changes_members(
+    const struct model *model, const struct model_view *old, const struct model_view *new)
+{
+    for (size_t i = 0; i < new->line_count; i++) {
+        const struct model_view_node *line = new->lines[i].node;
+        if ((line->flags & NODE_HANDSHAKE) || model_view_find(old, &line->id, i) != NULL)
             continue;
         int node = model_find_id(model, &line->id);
-        if ((node != MODEL_NOBODY && model->nodes[node]->member) == is_member)
+        if (node == MODEL_NOBODY || !model->nodes[node]->member)
+            return true;
+    }
+    for (size_t i = 0; i < old->line_count; i++) {
+        const struct model_view_node *line = old->lines[i].node;
+        if (!(line->flags & NODE_HANDSHAKE) && model_view_find(new, &line->id, i) == NULL &&
+            build_is_known_to_all(model, &line->id))
             return true;
     }
     return false;
@@ -182,9 +201,8 @@ bool model_build_view(
     }
     if (!model_view_equal(&node->view, &view)) {
         model->cluster_changed = true;
-        model->membership_changes += node->member && node->has_view &&
-                                     (build_has_more(model, &node->view, &view, true) ||
-                                         build_has_more(model, &view, &node->view, false));
+        model->membership_changes +=
+            node->member && node->has_view && build_changes_members(model, &node->view, &view);
         build_find_outdated(model, &node->view, &view);
     }
     model_view_free(&node->view);
