@@ -100,6 +100,7 @@ struct operation {
     int disagreeing;        /* the node that gave it */
     uint64_t signature;     /* of the nodes' views, see step_wait.c; 0: none yet */
     int64_t introduced_at;  /* when nodes last met others that they didn't know */
+    int64_t round_at;       /* when the nodes were last asked for their views */
     struct wait_node *wait_nodes; /* owned; one for each node of the plan, see step_wait.c */
     bool told;                    /* the user was told which node it waits for */
     /* For the wait after a failover: a node still sees the old primary as a primary; the old

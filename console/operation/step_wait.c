@@ -5,9 +5,9 @@
  * other itself.
  *
  * Somebody may have removed a node since the plan was made, and used it for another cluster, which
- * CLUSTER MEET would merge with this one. So a node is left out unless a witness knows it. The
- * witnesses are the nodes that the plan introduces to each other, which step_join.c has just
- * checked, and the node of the first step.
+ * CLUSTER MEET would merge with this one. So a node is left out unless it knows a witness, or a
+ * witness knows it. The witnesses are the nodes that the plan introduces to each other, which
+ * step_join.c has just checked, and the node of the first step.
  *
  * After a failover it is enough that all nodes see the new primary. Nodes that don't answer are
  * left out then: they may be the reason for the failover. */
@@ -25,10 +25,10 @@ enum { ASK_AGAIN_MS = 100, INTRODUCE_MS = 3000, TELL_MS = 5000 };
 
 struct wait_node {
     bool is_witness;
-    bool has_left; /* no witness knew it in the last round in which all of them answered */
-    /* In this round: its view has arrived; a witness knows it; a node that it doesn't know, or
+    bool has_left; /* it had no link to a witness in the last round in which all of them answered */
+    /* In this round: its view has arrived; it or a witness knows the other; a node that it doesn't know, or
      * PLAN_NO_NODE. */
-    bool has_answered, is_known;
+    bool has_answered, is_linked;
     int misses;
 };
 
@@ -201,11 +201,13 @@ static void step_wait_on_met(
         step_wait_decide(operation);
 }
 
-/* Lets nodes meet those that they don't know, unless gossip has had too little time. */
+/* Lets nodes meet those that they don't know, unless gossip has had too little time, or the views
+ * are old because this process was suspended. */
 static void step_wait_introduce(struct operation *operation)
 {
     const struct wait_node *nodes = operation->wait_nodes;
-    if (client_now() - operation->introduced_at <= INTRODUCE_MS)
+    if (client_now() - operation->introduced_at <= INTRODUCE_MS ||
+        client_now() - operation->round_at > INTRODUCE_MS)
         return;
     operation->introduced_at = client_now();
     for (int i = 0; i < (int)operation->plan.node_count; i++) {
@@ -225,9 +227,10 @@ static void step_wait_finish_round(struct operation *operation)
     for (size_t i = 0; i < count; i++)
         is_witnessed &= !nodes[i].is_witness || nodes[i].has_answered;
     for (size_t i = 0; is_witnessed && i < count; i++)
-        nodes[i].has_left = !nodes[i].is_witness && !nodes[i].is_known;
+        nodes[i].has_left = !nodes[i].is_witness && !nodes[i].is_linked;
     for (size_t i = 0; i < count; i++) {
-        if (nodes[i].has_left && operation->plan.nodes[i].slots_after > 0) {
+        if (nodes[i].has_left && nodes[i].has_answered &&
+            operation->plan.nodes[i].slots_after > 0) {
             step_join_refuse(operation, (int)i); /* or the witnesses are the ones who have left */
             return;
         }
@@ -243,8 +246,10 @@ static void step_wait_take_view(
 {
     struct wait_node *nodes = operation->wait_nodes;
     nodes[node].has_answered = true;
-    for (size_t i = 0; nodes[node].is_witness && i < operation->plan.node_count; i++)
-        nodes[i].is_known |= model_view_find(view, &operation->plan.nodes[i].id, i) != NULL;
+    for (size_t i = 0; i < operation->plan.node_count; i++)
+        if ((nodes[node].is_witness || nodes[i].is_witness) &&
+            model_view_find(view, &operation->plan.nodes[i].id, i) != NULL)
+            nodes[i].is_linked = nodes[node].is_linked = true;
 }
 
 /* Handles a reply that lacks the requested information. */
@@ -310,9 +315,10 @@ static void step_wait_ask_all(struct operation *operation)
     operation->disagreement[0] = '\0';
     operation->old_still_primary = operation->old_silent = false;
     operation->waiting = 0;
+    operation->round_at = client_now();
     for (size_t i = 0; i < count; i++) {
         struct wait_node *node = &operation->wait_nodes[i];
-        node->has_answered = node->is_known = false;
+        node->has_answered = node->is_linked = false;
         node->misses = PLAN_NO_NODE;
         if (node->has_left)
             continue;

@@ -58,6 +58,17 @@ Test(console_membership, nothing_is_changed_if_a_node_joins_during_the_question)
     cr_expect(node_has_role(replica, "slave"));
 }
 
+Test(console_membership, a_primary_that_one_node_has_forgotten_has_not_left, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "");
+    struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
+    slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "CLUSTER FORGET %s", node_id(cluster->nodes[1]));
+    cr_expect_eq(slotctl("-p %d --yes failover %d --takeover", cluster_first_port(cluster),
+                     node_port(replica)),
+        0, "%s", slotctl_output);
+}
+
 static struct node *start_debuggable_node(void)
 {
     return node_start("cluster-enabled yes\nenable-debug-command yes\n");
