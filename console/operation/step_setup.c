@@ -215,7 +215,8 @@ static void step_setup_empty(struct operation *operation, const struct plan_step
     step_ask_words(operation, step->node, step_setup_on_flushed, NULL, "FLUSHALL", "ASYNC", NULL);
 }
 
-/* A node may have forgotten the removed one already: Valkey, and Redis from 7.2 on, announce that. */
+/* A node may have forgotten the removed one already: Valkey, and Redis from 7.2 on, announce
+ * that. */
 static void step_setup_on_forgotten(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

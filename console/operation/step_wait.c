@@ -26,8 +26,8 @@ enum { ASK_AGAIN_MS = 100, INTRODUCE_MS = 3000, TELL_MS = 5000 };
 struct wait_node {
     bool is_witness;
     bool has_left; /* it had no link to a witness in the last round in which all of them answered */
-    /* In this round: its view has arrived; it or a witness knows the other; a node that it doesn't know, or
-     * PLAN_NO_NODE. */
+    /* In this round: its view has arrived; it or a witness knows the other; a node that it doesn't
+     * know, or PLAN_NO_NODE. */
     bool has_answered, is_linked;
     int misses;
 };

@@ -35,7 +35,8 @@ void ownership_get_claims(
 void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct cluster_node *to);
 void ownership_set_importing(struct cluster *cluster, unsigned slot, struct cluster_node *from);
 void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_leftover);
-/* Marks the slots as leftovers in which this node has keys, but which it neither owns nor imports. */
+/* Marks the slots as leftovers in which this node has keys, but which it neither owns nor
+ * imports. */
 void ownership_mark_foreign_keys(struct cluster *cluster);
 void ownership_end_all_moves(struct cluster *cluster); /* and forgets all leftovers */
 

@@ -74,8 +74,8 @@ static struct node *start_debuggable_node(void)
     return node_start("cluster-enabled yes\nenable-debug-command yes\n");
 }
 
-/* Starts `add`, and stops its process while it waits for agreement. That can't come earlier, because
- * the node drops the answers to its CLUSTER MEET. */
+/* Starts `add`, and stops its process while it waits for agreement. That can't come earlier,
+ * because the node drops the answers to its CLUSTER MEET. */
 static pid_t suspend_add(struct cluster *cluster, struct node *node)
 {
     const char *output = scratch_printf("%s/output", scratch_folder());

@@ -780,8 +780,8 @@ static void move_empty_slot(struct sim *sim, unsigned slot, unsigned source, uns
     cr_assert(sim_set_slot(sim, source, slot, CLUSTER_SETSLOT_NODE, target, NULL));
 }
 
-/* Node 3 replaces node 0 while its sibling, node 6, is down. Then a slot leaves or enters the shard.
- * The node that returns hears from the successor first, and only later from node 1. */
+/* Node 3 replaces node 0 while its sibling, node 6, is down. Then a slot leaves or enters the
+ * shard. The node that returns hears from the successor first, and only later from node 1. */
 static void return_after_a_move(unsigned node, bool leaves)
 {
     struct sim *sim = sim_create_formed(7, 3, 16);
@@ -905,8 +905,8 @@ Test(cluster_state, a_replica_has_no_data_of_the_shard_that_its_primary_has_move
     sim_free(sim);
 }
 
-/* Node 3 replaces node 0. Its sibling, node 6, moves to another shard, takes over there, gets a slot
- * of node 0, and fails. Node 0 hears of all that from the other primaries first. */
+/* Node 3 replaces node 0. Its sibling, node 6, moves to another shard, takes over there, gets a
+ * slot of node 0, and fails. Node 0 hears of all that from the other primaries first. */
 Test(cluster_state, a_former_replica_that_leads_another_shard_is_not_the_successor)
 {
     for (unsigned slot = 0; slot < 2; slot++) { /* decides which UPDATE comes last */
