@@ -8,6 +8,7 @@
 #include "console/cli/backup_folder.h"
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -85,6 +86,32 @@ static int restore_source_compare(const void *a, const void *b)
     return strcmp(((const struct restore_file *)a)->path, ((const struct restore_file *)b)->path);
 }
 
+static bool restore_source_has_suffix(const char *name, const char *suffix)
+{
+    const char *dot = strrchr(name, '.');
+    return dot != NULL && dot != name && strcmp(dot, suffix) == 0;
+}
+
+/* Whether the directory has an append-only file, at most `depth` directories further down. */
+static bool restore_source_has_aof(int parent, const char *name, int depth)
+{
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    const struct dirent *entry;
+    bool found = false;
+    if (folder == NULL) {
+        if (fd >= 0)
+            close(fd);
+        return false;
+    }
+    while (!found && (entry = readdir(folder)) != NULL)
+        found = restore_source_has_suffix(entry->d_name, ".aof") ||
+                (depth > 0 && entry->d_name[0] != '.' &&
+                    restore_source_has_aof(fd, entry->d_name, depth - 1));
+    closedir(folder);
+    return found;
+}
+
 static bool restore_source_list(
     struct restore_source *source, const char *path, struct error *error)
 {
@@ -92,18 +119,12 @@ static bool restore_source_list(
     const struct dirent *entry;
     if (folder == NULL)
         return error_set(error, "%s can't be read: %s", path, strerror(errno));
-    bool has_aof = false;
-    while ((entry = readdir(folder)) != NULL && source->count < FILES_MAX) {
-        has_aof |= strcmp(entry->d_name, "appendonlydir") == 0; /* the default of appenddirname */
-        const char *suffix = strrchr(entry->d_name, '.');
-        if (suffix == NULL || suffix == entry->d_name)
-            continue;
-        has_aof |= strcmp(suffix, ".aof") == 0;
-        if (strcmp(suffix, ".rdb") == 0)
+    while ((entry = readdir(folder)) != NULL && source->count < FILES_MAX)
+        if (restore_source_has_suffix(entry->d_name, ".rdb"))
             restore_source_add(source, path, entry->d_name);
-    }
     closedir(folder);
-    if (has_aof) /* the RDB file beside it may be old, or only its base */
+    if (restore_source_has_aof(
+            AT_FDCWD, path, 1)) /* the RDB file beside it may be old, or only its base */
         return error_set(error,
             "%s contains an append-only file, which can't be restored: start a separate server "
             "with a copy of it, run SAVE there, and restore that RDB file. The RDB files in this "

@@ -537,10 +537,8 @@ Test(console_backup, keys_that_cannot_be_restored_are_counted)
     file_write(folder("dump.rdb"), data, sizeof data - 1);
     cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), folder("dump.rdb")), 1);
     cr_expect(slotctl_printed("1 key in database 1"), "%s", slotctl_output);
-    cr_assert_eq(mkdir(folder("appendonlydir"), 0700), 0);
-    cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), scratch_folder()), 2);
-    cr_assert_eq(rmdir(folder("appendonlydir")), 0);
-    file_write_text(folder("appendonly.aof.1.incr.aof"), "");
+    cr_assert_eq(mkdir(folder("journal"), 0700), 0);
+    file_write_text(folder("journal/appendonly.aof.1.incr.aof"), "");
     cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), scratch_folder()), 2);
     cr_expect(slotctl_printed("contains an append-only file"), "%s", slotctl_output);
     node_expect(one, "0", "DBSIZE");
