@@ -4,6 +4,7 @@
 
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/outgoing.h"
+#include <limits.h>
 
 /* ms. The new primary sent its news before this node became its replica, so a short delay is
  * enough. */
@@ -72,14 +73,20 @@ static void node_role_shard_learned(struct cluster *cluster, struct cluster_node
 }
 
 /* A former replica of this shard may lead another one by now. The best evidence is the shard ID
- * that it has announced with its present epoch; then whether it has taken slots of this shard.
- * A negative rating rules the node out. */
+ * that it has announced with its present epoch; then whether it has taken slots of this shard. */
 static int node_role_rate_successor(const struct cluster *cluster, const struct cluster_node *node)
 {
     int rating = node->succeeded_time != 0;
     if (node->knows_shards && node->shard_epoch >= node->config_epoch)
         rating += node_id_equal(&node->shard_id, &cluster->myself->shard_id) ? 2 : -2;
     return rating;
+}
+
+/* Whether the node has left this shard. Another ID alone doesn't show that: the replicas of
+ * Redis 7.0 each have their own. */
+static bool node_role_has_new_shard(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->had_my_shard && !node_id_equal(&node->shard_id, &cluster->myself->shard_id);
 }
 
 /* Whether the shard ID that belongs to the node's present epoch is likely to arrive soon. */
@@ -92,11 +99,12 @@ static bool node_role_awaits_shard(const struct cluster *cluster, const struct c
 struct cluster_node *node_role_find_successor(const struct cluster *cluster)
 {
     struct cluster_node *best = NULL;
-    int best_rating = -1;
+    int best_rating = INT_MIN;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
         int rating = node_role_rate_successor(cluster, node);
-        if (!node->succeeds || !node_votes(node) || rating < 0 || rating < best_rating)
+        if (!node->succeeds || !node_votes(node) || node_role_has_new_shard(cluster, node) ||
+            rating < best_rating)
             continue;
         best = rating > best_rating ? node : NULL;
         best_rating = rating;
@@ -131,8 +139,16 @@ void node_role_shard_received(
     bool has_new_epoch = is_primary && message->config_epoch > node->shard_epoch;
     if (has_new_epoch && (has_id || !node_has(node, NODE_EXTENSIONS))) /* no ID will follow */
         node->shard_epoch = message->config_epoch;
-    if (!has_id || node_id_equal(&node->shard_id, &message->received_shard_id))
+    if (!has_id)
         return;
+    if (node_id_equal(&node->shard_id, &message->received_shard_id)) {
+        /* This node may have been restarted before it could follow the successor. */
+        if (is_primary && !node->knows_shards && !node->has_left_shard &&
+            node_shard_primary(cluster->myself)->slot_count == 0)
+            node_role_shard_learned(cluster, node);
+        return;
+    }
+    node->had_my_shard = is_primary && node_id_equal(&node->shard_id, &cluster->myself->shard_id);
     node->shard_id = message->received_shard_id;
     node->has_left_shard = false;
     /* If this node's primary has become a replica in another shard, this node still has the data of

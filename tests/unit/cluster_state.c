@@ -951,7 +951,26 @@ Test(cluster_state, keys_in_other_slots_are_leftovers_after_a_takeover_without_a
     }
 }
 
-Test(cluster_state, a_node_that_announces_another_shard_is_no_successor)
+/* Node 0 hears of the failover from the other primaries, and waits for the shard ID of node 3. */
+Test(cluster_state, a_restart_during_the_wait_for_the_successor_does_no_harm)
+{
+    struct sim *sim = sim_create_formed(4, 3, 16);
+    sim_kill(sim, 0);
+    take_over(sim, 3);
+    sim_run(sim, 500);
+    sim_cut(sim, 3, 0, true);
+    sim_start(sim, 0);
+    sim_run(sim, 1000);
+    cr_assert(!sim_owns_slots(sim, 0) && sim_cluster(sim, 0)->myself->primary == NULL);
+    sim_kill(sim, 0);
+    sim_heal(sim);
+    sim_start(sim, 0);
+    sim_run(sim, SIM_TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 0)->myself->primary, sim_node_seen_by(sim, 0, 3));
+    sim_free(sim);
+}
+
+Test(cluster_state, a_node_that_has_changed_its_shard_id_is_no_successor)
 {
     struct sim *sim = sim_create_formed(4, 3, 16);
     struct cluster_node *node = sim_node_seen_by(sim, 0, 3);
@@ -960,8 +979,11 @@ Test(cluster_state, a_node_that_announces_another_shard_is_no_successor)
     node->succeeds = true;
     cr_assert_eq(node_role_find_successor(sim_cluster(sim, 0)), node);
     node->shard_id = sim_node_seen_by(sim, 0, 1)->shard_id;
+    cr_expect_eq(node_role_find_successor(sim_cluster(sim, 0)), node, "as a replica of Redis 7.0");
+    node->had_my_shard = true;
     cr_expect_null(node_role_find_successor(sim_cluster(sim, 0)));
 
+    node->had_my_shard = false;
     node->shard_epoch--; /* only its claim has arrived */
     node->config_epoch_time = sim_now(sim);
     cr_expect_null(node_role_find_successor(sim_cluster(sim, 0)));
