@@ -89,10 +89,13 @@ static bool node_role_has_new_shard(const struct cluster *cluster, const struct 
     return node->had_my_shard && !node_id_equal(&node->shard_id, &cluster->myself->shard_id);
 }
 
-/* Whether the shard ID that belongs to the node's present epoch is likely to arrive soon. */
+/* Whether the node's first shard ID since the start of this process is likely to arrive soon. A
+ * primary that has been running doesn't wait, because its blocked clients would still be served. */
 static bool node_role_awaits_shard(const struct cluster *cluster, const struct cluster_node *node)
 {
-    return node->shard_epoch < node->config_epoch && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+    bool may_announce = node->current_epoch == 0 || node_has(node, NODE_EXTENSIONS);
+    return !node->knows_shards && may_announce && node->shard_epoch < node->config_epoch &&
+           !node_has(node, NODE_PFAIL | NODE_FAIL) &&
            cluster->now - node->config_epoch_time < cluster->config.node_timeout;
 }
 

@@ -986,6 +986,10 @@ Test(cluster_state, a_node_that_has_changed_its_shard_id_is_no_successor)
     node->had_my_shard = false;
     node->shard_epoch--; /* only its claim has arrived */
     node->config_epoch_time = sim_now(sim);
+    cr_expect_eq(
+        node_role_find_successor(sim_cluster(sim, 0)), node, "a running node doesn't wait");
+    node->knows_shards = false;
+    node->current_epoch = 0;
     cr_expect_null(node_role_find_successor(sim_cluster(sim, 0)));
     node->config_epoch_time -= SIM_TIMEOUT + 1000;
     cr_expect_eq(node_role_find_successor(sim_cluster(sim, 0)), node);
