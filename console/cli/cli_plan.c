@@ -57,7 +57,7 @@ bool cli_plan_confirm(struct cli *cli, const char *question)
     return cli_plan_confirm_loss(cli, "", question);
 }
 
-/* The answer may have taken hours. */
+/* Nodes may have joined or left while the prompt was waiting for an answer. */
 static bool cli_plan_check_members(struct cli *cli)
 {
     if (cli->model == NULL)

@@ -53,8 +53,8 @@ const struct cli_command failover_command = {
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },
         [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
-            "take over even if keys will be evicted or deleted, a replica that is down may "
-            "have more keys, or another shard may then elect an outdated replica" } },
+            "take over even if keys will be evicted or deleted, if a replica that is down may "
+            "have more keys, or if another shard may then elect an outdated replica" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

@@ -123,8 +123,8 @@ static bool restore_source_list(
         if (restore_source_has_suffix(entry->d_name, ".rdb"))
             restore_source_add(source, path, entry->d_name);
     closedir(folder);
-    if (restore_source_has_aof(
-            AT_FDCWD, path, 1)) /* the RDB file beside it may be old, or only its base */
+    /* An RDB file beside an append-only file may be outdated, or only its base. */
+    if (restore_source_has_aof(AT_FDCWD, path, 1))
         return error_set(error,
             "%s contains an append-only file, which can't be restored: start a separate server "
             "with a copy of it, run SAVE there, and restore that RDB file. The RDB files in this "

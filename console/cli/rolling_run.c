@@ -2,9 +2,9 @@
  * command has ended. Two things prevent that: the name that this process repeats with every poll
  * (model/changes.h), and the lock on the operation's file.
  *
- * The lock has to outlast a kill -9 of slotctl, because the command does. If the command inherited
- * it, so would a server that the command starts, for good. So a supervising process inherits it
- * instead, starts the command, and ends with it. */
+ * The lock has to outlast a kill -9 of slotctl, because the command does. The command must not
+ * inherit the lock, because a server that it starts would then hold it indefinitely. Instead, a
+ * supervising process holds the lock, starts the command, and exits when the command does. */
 #include "console/cli/rolling_run.h"
 
 #include <errno.h>

@@ -26,10 +26,10 @@ enum { ASK_AGAIN_MS = 100, INTRODUCE_MS = 3000, TELL_MS = 5000 };
 struct wait_node {
     bool is_witness;
     bool has_left; /* it had no link to a witness in the last round in which all of them answered */
-    /* In this round: its view has arrived; it or a witness knows the other; a node that it doesn't
-     * know, or PLAN_NO_NODE. */
-    bool has_answered, is_linked;
-    int misses;
+    /* The rest applies to the current round. */
+    bool has_answered;
+    bool is_linked; /* it knows a witness, or a witness knows it */
+    int missing;    /* a node that its view lacks, or PLAN_NO_NODE */
 };
 
 static uint64_t step_wait_hash(uint64_t hash, const void *data, size_t len)
@@ -114,7 +114,7 @@ static void step_wait_miss(struct operation *operation, int node, int missing)
     snprintf(why, sizeof why, "doesn't know %.60s; can they reach each other's cluster bus ports?",
         step_node_name(operation, missing));
     step_wait_disagree(operation, node, why);
-    operation->wait_nodes[node].misses = missing;
+    operation->wait_nodes[node].missing = missing;
 }
 
 /* After a failover: the new primary must be one in this view, and have the slots. */
@@ -211,7 +211,7 @@ static void step_wait_introduce(struct operation *operation)
         return;
     operation->introduced_at = client_now();
     for (int i = 0; i < (int)operation->plan.node_count; i++) {
-        int other = nodes[i].misses;
+        int other = nodes[i].missing;
         if (other != PLAN_NO_NODE && !nodes[i].has_left && !nodes[other].has_left) {
             operation->waiting++;
             step_setup_introduce(operation, i, other, step_wait_on_met);
@@ -319,7 +319,7 @@ static void step_wait_ask_all(struct operation *operation)
     for (size_t i = 0; i < count; i++) {
         struct wait_node *node = &operation->wait_nodes[i];
         node->has_answered = node->is_linked = false;
-        node->misses = PLAN_NO_NODE;
+        node->missing = PLAN_NO_NODE;
         if (node->has_left)
             continue;
         operation->waiting += state_too ? 2 : 1;

@@ -30,7 +30,7 @@ struct cluster_node {
     struct node_id id; /* random during the handshake */
     struct node_id shard_id;
     uint64_t shard_epoch; /* the last config epoch with which it is known to have led that shard */
-    bool had_my_shard;    /* as a primary, it has changed its shard ID from that of this node */
+    bool had_my_shard;    /* it announced a new shard ID as a primary; its old one was ours */
     bool knows_shards;    /* it has sent its shard ID, so it wants to get ours */
     struct address address;
     uint16_t other_port; /* the TLS or plain client port beside address.port; or 0 */

@@ -140,7 +140,8 @@ void node_role_shard_received(
     bool has_id = node_id_is_set(&message->received_shard_id);
     bool is_primary = !node_id_is_set(&message->primary);
     bool has_new_epoch = is_primary && message->config_epoch > node->shard_epoch;
-    if (has_new_epoch && (has_id || !node_has(node, NODE_EXTENSIONS))) /* no ID will follow */
+    /* A node without extensions never sends a shard ID. */
+    if (has_new_epoch && (has_id || !node_has(node, NODE_EXTENSIONS)))
         node->shard_epoch = message->config_epoch;
     if (!has_id)
         return;
