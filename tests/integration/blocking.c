@@ -2,6 +2,7 @@
  * and clients are served in the order in which they came. Also what unblocks clients without an
  * element: a slot that moves away, a failover. */
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -459,6 +460,28 @@ Test(blocking, clients_of_a_moved_slot_are_redirected)
     raw_expect_next(list, "+PONG\r\n");
     raw_close(list);
     raw_close(other);
+}
+
+/* The former owner keeps its keys, so the slot is importing there, but clients don't write to it. */
+Test(blocking, clients_of_a_slot_that_is_taken_away_are_redirected, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
+    struct node *from = cluster->nodes[0], *to = cluster->nodes[1];
+    struct raw *raw = raw_open(node_port(from));
+    node_expect(from, "OK", "SET {06S}kept value");
+    raw_send_text(raw, "BLPOP {06S}a 0\r\n");
+    node_wait_blocked(from, 1);
+    node_expect(to, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(from));
+    node_expect(to, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(to));
+    raw_expect_next(raw, scratch_printf("-MOVED 0 127.0.0.1:%d\r\n", node_port(to)));
+
+    raw_expect(raw, "+OK\r\n", "ASKING");
+    raw_send_text(raw, "BLPOP {06S}a 0\r\n");
+    node_wait_blocked(from, 1);
+    node_expect(from, "OK", "ASKING");
+    node_expect(from, "1", "RPUSH {06S}a x");
+    raw_expect_next(raw, "*2\r\n$6\r\n{06S}a\r\n$1\r\nx\r\n");
+    raw_close(raw);
 }
 
 /* A primary that becomes a replica sends its blocked clients to the new primary. redis-server gives
