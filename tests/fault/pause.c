@@ -6,22 +6,8 @@
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
-#include <stdio.h>
 
 TestSuite(pause, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
-
-/* Sends many writes to the node, which runs some of them at most before it is paused. */
-static struct raw *send_writes(struct node *node, const char *tag, int count)
-{
-    struct raw *raw = raw_open(node_port(node));
-    struct buffer bytes = { 0 };
-    cr_assert_not_null(raw);
-    for (int i = 0; i < count; i++)
-        buffer_printf(&bytes, "SET {%s}%d value\r\n", tag, i);
-    cr_assert(raw_send(raw, bytes.data, bytes.len));
-    buffer_free(&bytes);
-    return raw;
-}
 
 static const char *find_tag(struct cluster *cluster, struct node *owner)
 {
@@ -31,38 +17,46 @@ static const char *find_tag(struct cluster *cluster, struct node *owner)
     return tag;
 }
 
-/* Requests are waiting in the sockets of all workers when the process wakes up, and some are being
- * run. Bit i of `redis` makes node i a redis-server; node 0 is paused, and node 3 its replica. */
+/* Reads at most `count` replies, and returns how many of them are OK. */
+static int count_acknowledgements(struct raw *raw, int count)
+{
+    int acknowledged = 0;
+    for (struct bytes reply; count > 0 && (reply = raw_read_reply(raw, 10000)).len > 0; count--)
+        acknowledged += reply.data[0] == '+';
+    return acknowledged;
+}
+
+/* When the process wakes up, one worker is in the middle of a pipeline, and requests are waiting in
+ * the sockets of all workers. There is no other load: a reply that is just being sent when the
+ * process stops would arrive after the pause, although its write ran in time.
+ *
+ * Bit i of `redis` makes node i a redis-server; node 0 is paused, and node 3 is its replica. */
 static void expect_no_write_after_pause(unsigned redis)
 {
-    enum { CLIENTS = 16, WRITES = 3000 };
-    struct cluster *cluster =
-        cluster_start_mixed(redis, 3, 1, "cluster-node-timeout 1000\nio-threads 4\n");
+    enum { CLIENTS = 16, WRITES = 100 };
+    struct cluster *cluster = cluster_start_mixed(
+        redis, 3, 1, "cluster-node-timeout 1000\nio-threads 4\nenable-debug-command yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
-    struct raw *clients[CLIENTS];
-    int replies[CLIENTS] = { 0 };
-    long before = 0, after = 0;
-    const char *tag = find_tag(cluster, primary);
-    for (int i = 0; i < CLIENTS; i++)
-        clients[i] = send_writes(primary, tag, WRITES);
+    const char *write = scratch_printf("SET {%s}key value\r\n", find_tag(cluster, primary));
+    struct raw *clients[CLIENTS], *running = raw_open(node_port(primary));
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = raw_open(node_port(primary));
+        raw_expect(clients[i], "+PONG\r\n", "PING");
+    }
+    raw_send_text(running, scratch_printf("%sDEBUG LOG asleep\r\nDEBUG SLEEP 1\r\n", write));
+    wait_until(10000, node_log_has(primary, "asleep"));
     node_pause(primary);
-    for (int i = 0; i < CLIENTS; before += replies[i++])
-        while (raw_read_reply(clients[i], 100).len > 0)
-            replies[i]++;
+    bool has_run = raw_read_reply(running, 1).len > 0; /* on a very busy machine */
+    for (int i = 0; i < CLIENTS * WRITES; i++)
+        cr_assert(raw_send_text(clients[i % CLIENTS], write));
     wait_until(30000, node_has_role(replica, "master"));
     node_resume(primary);
+    cr_expect(has_run || count_acknowledgements(running, 1) == 0);
+    raw_close(running);
     for (int i = 0; i < CLIENTS; i++) {
-        for (struct bytes reply; replies[i] < WRITES; replies[i]++) {
-            reply = raw_read_reply(clients[i], 10000);
-            if (reply.len == 0)
-                break; /* closed without a reply */
-            after += reply.data[0] == '+';
-        }
+        cr_expect_eq(count_acknowledgements(clients[i], WRITES), 0);
         raw_close(clients[i]);
     }
-    fprintf(
-        stderr, "%ld writes were acknowledged before the pause, and %ld after it\n", before, after);
-    cr_expect_eq(after, 0);
 }
 
 Test(pause, replaced_primary_acknowledges_no_write)
