@@ -183,19 +183,18 @@ Test(operation, syslog_gets_the_log)
     struct node *node =
         node_start("syslog-enabled yes\nsyslog-ident node-a\nsyslog-facility local3\n");
     node_expect(node, "OK", "CONFIG SET loglevel verbose");
-    char line[4096] = "";
+    const char *sender = scratch_printf(" node-a[%d]: ", (int)node_pid(node));
+    char line[4096];
     ssize_t len;
-    do
-        /* Redis-server writes a few lines before it uses syslog-ident. */
+    do { /* other processes write to the socket, too */
         len = recv(fd, line, sizeof(line) - 1, 0);
-    while (len > 0 && !strstr(line, " node-a["));
+        line[len > 0 ? len : 0] = '\0';
+    } while (len > 0 && !strstr(line, sender));
     unlink("/dev/log");
     close(fd);
     cr_assert_gt(len, 0);
     /* 19: local3; 5: notice, 4: warning. */
     cr_expect(strncmp(line, "<157>", 5) == 0 || strncmp(line, "<156>", 5) == 0, "%s", line);
-    cr_expect_not_null(
-        strstr(line, scratch_printf(" node-a[%d]: ", (int)node_pid(node))), "%s", line);
     cr_expect_null(strchr(line, '\n'), "%s", line);
     cr_expect_gt(strlen(node_log(node)), 0, "the lines go to standard output as well");
 }
