@@ -342,6 +342,9 @@ static bool aof_load_has_rdb(const struct input *in)
 
 static bool aof_load_contents(struct input *in, struct error *error)
 {
+    const char *base = strstr(in->name, ".base.rdb");
+    if (in->size == 0 && base != NULL && strcmp(base, ".base.rdb") == 0)
+        return aof_load_report_damage(in, error, "the RDB file is empty");
     if (aof_load_has_rdb(in)) {
         int64_t len = in->loader->load_rdb(in->loader->context, in->fd, in->name, error);
         if (len < 0 || len > in->size)

@@ -212,6 +212,19 @@ Test(persistence, aof_with_a_base_of_a_newer_version_is_refused)
     cr_expect_null(strstr(log, "--fix"), "%s", log);
 }
 
+/* An RDB file without keys still has a header. */
+Test(persistence, aof_with_an_emptied_base_is_refused)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server starts without the data");
+    struct node *node = node_start("%s", always);
+    node_kill(node);
+    file_write_text(file_find(node_path(node, "appendonlydir"), ".base.rdb"), "");
+    const char *log = node_expect_refusal(node, NULL);
+    cr_expect_not_null(strstr(log, "the RDB file is empty"), "%s", log);
+    cr_expect_null(strstr(log, "--fix"), "%s", log);
+}
+
 /* The manifest has nonsense, is empty, or names a file that is missing. */
 Test(persistence, damaged_manifest_is_refused)
 {
