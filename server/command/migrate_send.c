@@ -224,6 +224,8 @@ static enum migrate_result migrate_send_attempt(
                                        : "writing to target instance");
         return MIGRATE_BROKEN;
     }
+    sending->connection->is_cancelled = target->is_cancelled;
+    sending->connection->cancel_arg = target->cancel_arg;
     bool done = migrate_send_requests(sending, items, count) &&
                 migrate_send_read_replies(sending, items, count);
     temporary_free(&sending->memory, &sending->out);
@@ -234,7 +236,7 @@ static enum migrate_result migrate_send_attempt(
             return MIGRATE_BROKEN;
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
-    migrate_connection_close(sending->connection);
+    migrate_connection_abort(sending->connection);
     for (size_t i = 0; i < count && target->replicated; i++)
         items[i].accepted = false; /* it may have failed before its replica got the keys */
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&

@@ -18,6 +18,9 @@ struct migrate_target {
     bool asking;                 /* RESTORE-ASKING */
     bool replicated;             /* a replica must have the keys, too, before they are accepted */
     bool compress;               /* rdbcompression */
+    /* Whether sending must stop, because the keys may be outdated. It then fails like a timeout. */
+    bool (*is_cancelled)(const void *arg);
+    const void *cancel_arg;
 };
 
 struct migrate_item {

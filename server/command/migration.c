@@ -384,6 +384,14 @@ static void migration_go_on_later(void *arg)
     migration->executor->post(migration->executor, migration_go_on, migration);
 }
 
+/* A successor may have moved the keys already, and clients may have changed or deleted them at the
+ * target. In the background thread. */
+static bool migration_may_be_outdated(const void *arg)
+{
+    const struct migration *migration = arg;
+    return role_generation() != migration->role || write_lease_is_broken(migration->lease_losses);
+}
+
 /* Step 2, in a background thread. */
 static void migration_send(void *arg)
 {
@@ -413,6 +421,8 @@ void migration_begin(struct migration *migration, struct call *call, struct migr
     migration->database_id = store_database_id(call->store, call->database);
     migration->lease_losses = write_lease_losses();
     migration->target = target;
+    migration->target.is_cancelled = migration_may_be_outdated;
+    migration->target.cancel_arg = migration;
     migration->async_reply = async_reply_begin(call);
     migration_mark_keys(migration);
     migration_keep_names(migration, call);

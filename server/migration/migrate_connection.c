@@ -11,18 +11,21 @@
 #include "common/memory.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 enum {
     KEPT_MAX = 64,        /* kept connections, of all addresses together */
     KEPT_MS = 10000,      /* how long an unused connection is kept */
+    CANCEL_POLL_MS = 50,  /* between calls of is_cancelled during a wait */
     INPUT_MAX = 16 << 20, /* bytes of replies not yet read: far more than one request has */
 };
 
@@ -39,6 +42,13 @@ void migrate_connection_close(struct migrate_connection *connection)
     free(connection->host);
     free(connection->port);
     free(connection);
+}
+
+void migrate_connection_abort(struct migrate_connection *connection)
+{
+    struct linger linger = { .l_onoff = 1, .l_linger = 0 };
+    setsockopt(connection->transport.fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+    migrate_connection_close(connection);
 }
 
 /* ---- Kept connections ---- */
@@ -86,6 +96,7 @@ static void migrate_connection_sweep(void *arg)
 void migrate_connection_keep(struct migrate_connection *connection)
 {
     connection->idle_since = clock_monotonic_ms();
+    connection->is_cancelled = NULL;
     pthread_mutex_lock(&kept_mutex);
     bool full = kept_count == KEPT_MAX;
     if (!full) {
@@ -145,6 +156,28 @@ static bool migrate_connection_wait_for(
             return false;
         }
     }
+}
+
+static bool migrate_connection_is_cancelled(const struct migrate_connection *connection)
+{
+    return connection->is_cancelled && connection->is_cancelled(connection->cancel_arg);
+}
+
+/* The same for an open connection. Requests that have arrived can't be cancelled any more, so the
+ * wait for their replies continues. */
+static bool migrate_connection_wait(struct migrate_connection *connection, short events,
+    int timeout_ms, enum migrate_connection_status *status)
+{
+    int fd = connection->transport.fd, unacknowledged;
+    for (; connection->is_cancelled && timeout_ms > CANCEL_POLL_MS; timeout_ms -= CANCEL_POLL_MS) {
+        if (migrate_connection_wait_for(fd, events, CANCEL_POLL_MS, status))
+            return true;
+        if (*status != MIGRATE_CONNECTION_TIMEOUT ||
+            (migrate_connection_is_cancelled(connection) &&
+                ioctl(fd, SIOCOUTQ, &unacknowledged) == 0 && unacknowledged > 0))
+            return false;
+    }
+    return migrate_connection_wait_for(fd, events, timeout_ms, status);
 }
 
 static int migrate_connection_connect(
@@ -241,6 +274,8 @@ enum migrate_connection_status migrate_connection_write(
 {
     enum migrate_connection_status status;
     while (data.len > 0) {
+        if (migrate_connection_is_cancelled(connection))
+            return MIGRATE_CONNECTION_TIMEOUT;
         ssize_t sent = transport_write(&connection->transport, data);
         if (sent > 0) {
             data = (struct bytes){ data.data + sent, data.len - (size_t)sent };
@@ -248,8 +283,7 @@ enum migrate_connection_status migrate_connection_write(
         }
         if (sent != -EAGAIN)
             return MIGRATE_CONNECTION_BROKEN;
-        if (!migrate_connection_wait_for(
-                connection->transport.fd, POLLOUT | POLLIN, timeout_ms, &status))
+        if (!migrate_connection_wait(connection, POLLOUT | POLLIN, timeout_ms, &status))
             return status;
         /* A node whose replies are not read may stop reading, too. */
         if (!migrate_connection_receive(connection))
@@ -269,7 +303,7 @@ enum migrate_connection_status migrate_connection_read_line(
                        : NULL)) {
         if (input->len - connection->read >= MIGRATE_LINE_MAX)
             return MIGRATE_CONNECTION_BROKEN;
-        if (!migrate_connection_wait_for(connection->transport.fd, POLLIN, timeout_ms, &status))
+        if (!migrate_connection_wait(connection, POLLIN, timeout_ms, &status))
             return status;
         if (!migrate_connection_receive(connection))
             return MIGRATE_CONNECTION_BROKEN;
@@ -290,7 +324,7 @@ enum migrate_connection_status migrate_connection_read_more(
     struct migrate_connection *connection, int timeout_ms)
 {
     enum migrate_connection_status status;
-    if (!migrate_connection_wait_for(connection->transport.fd, POLLIN, timeout_ms, &status))
+    if (!migrate_connection_wait(connection, POLLIN, timeout_ms, &status))
         return status;
     return migrate_connection_receive(connection) ? MIGRATE_CONNECTION_OK
                                                   : MIGRATE_CONNECTION_BROKEN;

@@ -19,11 +19,14 @@ struct migrate_connection {
     int64_t idle_since;              /* monotonic ms */
     struct buffer input;             /* received */
     size_t read; /* bytes of it that migrate_connection_read_line has returned */
+    /* If not NULL, asked before each write and while sent bytes are unacknowledged. */
+    bool (*is_cancelled)(const void *arg);
+    const void *cancel_arg;
 };
 
 enum migrate_connection_status {
     MIGRATE_CONNECTION_OK,
-    MIGRATE_CONNECTION_TIMEOUT, /* no progress for timeout_ms */
+    MIGRATE_CONNECTION_TIMEOUT, /* no progress for timeout_ms, or is_cancelled */
     MIGRATE_CONNECTION_BROKEN,  /* refused, closed, or an invalid reply */
 };
 
@@ -38,6 +41,9 @@ struct migrate_connection *migrate_connection_open_new(
 /* Keeps the connection for the next MIGRATE. All replies must have been read. */
 void migrate_connection_keep(struct migrate_connection *connection);
 void migrate_connection_close(struct migrate_connection *connection);
+/* The same, but discards the bytes that are not acknowledged yet. Otherwise the kernel would deliver
+ * them when a partition has healed. */
+void migrate_connection_abort(struct migrate_connection *connection);
 int migrate_connection_count(void); /* kept connections; any thread */
 
 /* Writes all of the bytes. Meanwhile it also receives replies, so that the other node does not

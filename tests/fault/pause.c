@@ -3,8 +3,10 @@
  * write would be lost. */
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
+#include "tests/support/hosts.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 
 TestSuite(pause, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
@@ -104,6 +106,57 @@ Test(pause, replaced_primary_serves_no_waiter_and_ends_no_migrate)
     client_expect_next(mover, "-*");
     client_close(waiter);
     client_close(mover);
+}
+
+/* The successor may have moved the keys by now, and clients may have changed them at the target.
+ * The values are larger than the buffers of a socket. */
+Test(pause, replaced_primary_sends_no_more_keys, VARIANT_TEST)
+{
+    enum { KEYS = 32, SIZE = 1 << 20 };
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\nrdbcompression no\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    struct node *target = node_start("");
+    const char *request =
+        scratch_printf("MIGRATE 127.0.0.1 %d \"\" 0 120000 REPLACE KEYS", node_port(target));
+    for (int i = 0; i < KEYS; i++) {
+        cr_assert_gt(node_integer(primary, "SETRANGE {b}%d %d x", i, SIZE), SIZE);
+        request = scratch_printf("%s {b}%d", request, i);
+    }
+    wait_until(30000, node_in_sync(replica, primary));
+    node_pause(target);
+    struct raw *mover = raw_open(node_port(primary));
+    cr_assert(raw_send_text(mover, scratch_printf("%s\r\n", request)));
+    wait_until(10000, strstr(node_text(primary, "CLIENT LIST"), "cmd=migrate"));
+    node_pause(primary);
+    wait_until(30000, node_has_role(replica, "master"));
+    node_resume(target);
+    node_resume(primary);
+    cr_expect_neq(count_acknowledgements(mover, 1), 1);
+    wait_until(20000, node_info_number(target, "connected_clients") == 1);
+    cr_expect_lt(node_integer(target, "DBSIZE"), KEYS);
+    raw_close(mover);
+}
+
+/* The same for requests that the kernel would deliver after a partition. */
+Test(pause, primary_that_is_cut_off_discards_unsent_keys, VARIANT_TEST)
+{
+    hosts_create();
+    struct cluster *cluster = hosts_start_cluster(NULL, NULL, 3000, "", "");
+    const char *id = node_id(hosts_node(cluster, 0));
+    struct node *target = hosts_node(cluster, 1);
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", id);
+    struct node *source = hosts_node(cluster, 0);
+    const char *ip = hosts_ip(1);
+    int port = node_port(target);
+    node_expect(source, "OK", "MSET {b}first 1 {b}second 2");
+    node_expect(source, "OK", "MIGRATE %s %d {b}first 0 120000", ip, port);
+    hosts_cut();
+    hosts_enter(0);
+    node_expect(source, "-*", "MIGRATE %s %d {b}second 0 120000", ip, port);
+    const char *sockets;
+    cr_assert_eq(shell_run(5000, &sockets, "ss -Htn dport = :%d", port), 0);
+    cr_expect_null(strstr(sockets, "FIN-WAIT"), "%s", sockets);
+    node_expect(source, "1", "DBSIZE");
 }
 
 /* The replaced primary answers a client whose script was running, but has written nothing. */

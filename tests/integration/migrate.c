@@ -90,8 +90,9 @@ static struct migration migration_begin(struct node *node, const char *key, int 
     struct migration migration = { .listener = raw_listen(&port) };
     migration.client = open_and_send(
         node, scratch_printf("MIGRATE 127.0.0.1 %d %s 0 %d\r\n", port, key, timeout_ms));
-    /* The keys are being migrated when the node has connected. */
     migration.target = accept(migration.listener, NULL, NULL);
+    char first;
+    cr_assert_eq(recv(migration.target, &first, 1, MSG_PEEK), 1); /* the keys have been sent */
     return migration;
 }
 
