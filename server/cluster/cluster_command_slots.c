@@ -193,7 +193,11 @@ bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setsl
 {
     cluster_begin_input(cluster, now);
     struct setslot set = { cluster, slot, id, error };
-    if (!cluster_may_set_slot(cluster, error) || !cluster_setslot_actions[action](&set))
+    if (!cluster_may_set_slot(cluster, error))
+        return false;
+    if (health_awaits_replica(cluster)) /* its slots may only seem to be empty */
+        return error_set(error, "%s", "");
+    if (!cluster_setslot_actions[action](&set))
         return false;
     cluster_changed_saved(cluster);
     cluster_end_input(cluster);

@@ -70,7 +70,7 @@ static unsigned health_count_primaries(struct cluster *cluster)
     return reachable;
 }
 
-static bool health_awaits_replica(const struct cluster *cluster)
+bool health_awaits_replica(const struct cluster *cluster)
 {
     return cluster->health.starting && cluster->myself->replica_count > 0 &&
            cluster->now < cluster->health.start_delay_end + REPLICA_DELAY &&

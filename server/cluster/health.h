@@ -22,6 +22,8 @@ void health_start(struct cluster *cluster);
 /* Called when a node of this shard has taken some of this primary's slots, but not all. */
 void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);
+/* Whether this primary has just started, and a replica with more data may be about to replace it. */
+bool health_awaits_replica(const struct cluster *cluster);
 /* How many of the primaries with slots are a majority; as of the last health_check(). */
 unsigned health_get_majority(const struct cluster *cluster);
 /* Counts anew, and reports a change of the state with an effect. */
