@@ -9,10 +9,12 @@
  *   CLUSTER FAILOVER, and the replica has all data.   At once.
  *   CLUSTER FAILOVER FORCE.                           At once.
  *
- * It never does if its primary has no slots, if it has never had all data of its primary, or with
- * cluster-replica-no-failover; nor, for a node timeout, if it has promised that to its primary
- * (lease.c). CLUSTER FAILOVER ignores the last two. "Fresh enough" is
- * cluster-replica-validity-factor.
+ * It never does if it has never had all data of its primary, or with cluster-replica-no-failover;
+ * nor, for a node timeout, if it has promised that to its primary (lease.c). CLUSTER FAILOVER
+ * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
+ *
+ * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
+ * it has imported for its first slot.
  *
  * The election: the replica takes a new epoch and asks all nodes for their votes. With the votes of
  * a majority of the primaries it becomes a primary and owns the slots of its old primary, in that
@@ -124,7 +126,9 @@ static bool election_is_promised_away(const struct cluster *cluster)
 static bool election_is_possible(const struct cluster *cluster)
 {
     const struct cluster_node *myself = cluster->myself, *primary = myself->primary;
-    return node_is_replica(myself) && primary != NULL && primary->slot_count > 0;
+    return node_is_replica(myself) && primary != NULL &&
+           (primary->slot_count > 0 ||
+               cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
 static bool election_is_wanted(

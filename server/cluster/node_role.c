@@ -286,12 +286,26 @@ static void node_role_leave_chain(struct cluster *cluster)
     node_role_become_replica(cluster, primary->primary);
 }
 
+/* A primary that is importing its first slot has no slot to lose to its successor. Unlike a replica
+ * that was reset, the successor has a newer epoch and announces this shard's ID. */
+static bool node_role_takes_over_import(
+    const struct cluster *cluster, const struct cluster_node *node, const struct message *message)
+{
+    const struct cluster_node *myself = cluster->myself;
+    return node->primary == myself && node_is_primary(myself) && myself->slot_count == 0 &&
+           cluster->slots.moves > 0 && message->config_epoch > myself->config_epoch &&
+           node_id_equal(&message->received_shard_id, &myself->shard_id);
+}
+
 void node_role_received(
     struct cluster *cluster, struct cluster_node *node, const struct message *message)
 {
     if (!node_id_is_set(&message->primary)) {
+        bool takes_over = node_role_takes_over_import(cluster, node, message);
         node_role_mark_primary(cluster, node, message->slots);
         node_role_check_succession(cluster, node, message->slots);
+        if (takes_over)
+            node_role_follow_claimer(cluster, node);
         return;
     }
     struct cluster_node *primary = nodes_find(&cluster->nodes, &message->primary);

@@ -170,6 +170,30 @@ Test(last_copy, primary_without_its_data_is_replaced)
     restart_empty_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
+/* A new primary has keys before it has a slot. The move continues with its replica. */
+Test(last_copy, primary_that_loses_the_keys_of_its_first_slot_is_replaced, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, target);
+    struct node *replica = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(target));
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SET {b}key value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {b}key 0 20000", node_port(target));
+    wait_until(20000, node_in_sync(replica, target));
+    node_kill(target);
+    node_restart(target);
+    wait_until(20000, node_has_role(replica, "master") && node_in_sync(target, replica));
+    const char *ask = scratch_printf("-ASK 3300 %s", node_address(replica));
+    wait_until(20000, strcmp(node_text(source, "GET {b}key"), ask) == 0);
+    node_expect(replica, "OK", "ASKING");
+    node_expect(replica, "value", "GET {b}key");
+}
+
 /* The replication user of the Redis manual. */
 static const char *const without_info =
     "user copy on >secret +psync +replconf +ping\nmasteruser copy\nmasterauth secret\n";
@@ -951,6 +975,21 @@ Test(last_copy, restarted_primary_waits_for_its_replica)
     int64_t begun = now_ms();
     node_restart(primary);
     wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cr_expect_geq(now_ms() - begun, 2400);
+    node_resume(replica);
+}
+
+/* Its slots look empty, so a tool would give them away without the keys. */
+Test(last_copy, restarted_primary_changes_no_slot_while_it_waits_for_its_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    const char *target = node_id(cluster->nodes[1]);
+    node_pause(replica);
+    node_kill(primary);
+    int64_t begun = now_ms();
+    node_restart(primary);
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", target);
     cr_expect_geq(now_ms() - begun, 2400);
     node_resume(replica);
 }
