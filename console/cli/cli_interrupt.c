@@ -22,6 +22,8 @@ struct event *cli_interrupt_watch(struct cli *cli, int number,
     struct event *event = evsignal_new(client_base(cli->client), number, on_signal, context);
     struct sigaction action;
     sigset_t blocked, before;
+    if (number == SIGHUP && sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+        return event;
     sigemptyset(&blocked);
     sigaddset(&blocked, number);
     sigprocmask(SIG_BLOCK, &blocked, &before);

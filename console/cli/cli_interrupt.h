@@ -19,7 +19,10 @@ bool cli_interrupt_look(struct cli_interrupt *interrupt);
 void cli_interrupt_release(struct cli_interrupt *interrupt);
 
 /* Calls on_signal from the loop for a signal that ends a command: SIGINT, SIGTERM or SIGHUP. The
- * caller frees the event with event_free. */
+ * caller frees the event with event_free.
+ *
+ * An ignored SIGHUP stays ignored, for nohup. An ignored SIGINT doesn't: shells ignore it in all
+ * background jobs of a script, unasked, and `kill -INT` should still cancel those. */
 struct event *cli_interrupt_watch(struct cli *cli, int number,
     void (*on_signal)(int number, short what, void *context), void *context);
 /* Whether a watched signal has ever arrived, even if the loop hasn't run since. */

@@ -116,3 +116,14 @@ Test(console_rolling_resume, is_announced_again_if_the_node_closes_the_connectio
     shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go");
     waitpid(pid, NULL, 0);
 }
+
+Test(console_rolling_resume, nohup_protects_slotctl_and_its_command)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    const char *output;
+    cr_expect_eq(
+        shell_run(SLOTCTL_LIMIT_MS, &output,
+            "sh -c 'exec nohup %s -p %d --yes rolling --at %d sh -c \"kill -HUP $$ \\$$\"'",
+            console_path(), cluster_first_port(cluster), node_port(cluster->nodes[1])),
+        0, "%s", output);
+}
