@@ -186,6 +186,13 @@ void client_node_set_address(struct client_node *node, const struct address *add
     }
 }
 
+void client_node_retry_now(struct client_node *node)
+{
+    node->failures = 0;
+    node->pause_until = 0;
+    node_schedule(node);
+}
+
 void client_node_connect_once(struct client_node *node)
 {
     node->once = true;

@@ -62,6 +62,8 @@ struct client *client_node_client(const struct client_node *node);
 const struct address *client_node_address(const struct client_node *node);
 /* Closes the connection if the address has changed. */
 void client_node_set_address(struct client_node *node, const struct address *address);
+/* Ends the pause after a failed connection. The next pause is the shortest again. */
+void client_node_retry_now(struct client_node *node);
 /* Disables reconnecting: all requests are refused once the first connection has ended. This is for
  * WATCH and other per-connection state. Must be called before the first request. */
 void client_node_connect_once(struct client_node *node);

@@ -6,6 +6,7 @@
 
 #include "common/memory.h"
 #include "console/client/client.h"
+#include "console/client/node.h"
 #include "console/model/load_sample.h"
 #include "console/model/merge.h"
 #include "console/model/probe.h"
@@ -147,9 +148,13 @@ void model_poll_start(struct model *model)
 void model_poll_now(struct model *model)
 {
     model_poll_start(model);
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->probe != NULL)
-            probe_soon(model->nodes[i]->probe, (int64_t)i / NODES_A_MS);
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct model_probe *probe = model->nodes[i]->probe;
+        if (probe == NULL)
+            continue;
+        client_node_retry_now(probe_connection(probe));
+        probe_soon(probe, (int64_t)i / NODES_A_MS);
+    }
 }
 
 void model_poll_ask_settings(struct model *model)

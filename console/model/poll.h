@@ -13,8 +13,8 @@ void model_poll_free(struct model_poll *poll); /* while the model still has its 
 
 /* Starts polling. Does nothing if it has already started. */
 void model_poll_start(struct model *model);
-/* Polls all nodes now, without waiting for the interval. A node with a poll in flight is polled
- * again when that finishes. */
+/* Polls all nodes now, without waiting for the interval, or for the pause after a refused
+ * connection. A node with a poll in flight is polled again when that finishes. */
 void model_poll_now(struct model *model);
 /* The next poll of each node also asks for its directives (settings.h), because some were
  * changed. */

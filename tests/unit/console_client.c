@@ -5,6 +5,8 @@
 #include "console/client/request.h"
 #include "console/client/seeds.h"
 #include "console/client/uri.h"
+#include "console/model/model.h"
+#include "console/model/poll.h"
 #include <criterion/criterion.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -304,6 +306,23 @@ Test(console_client, a_refused_login_is_no_timeout)
     shutdown(listener, SHUT_RDWR);
     pthread_join(thread, NULL);
     close(listener);
+}
+
+/* With pauses that grow to two seconds, the rounds would take over a minute. */
+Test(console_client, a_requested_round_does_not_wait_for_the_pause_after_a_refusal)
+{
+    enum { ROUNDS = 40, LIMIT_MS = 30000 };
+    close(open_listener());
+    options = (struct client_options){ .connect_ms = 60000 };
+    struct client *client = client_new(&options, &error);
+    struct model *model = model_new(client, &address, 1, NULL);
+    int64_t start = client_now();
+    for (int i = 0; i < ROUNDS; i++) {
+        cr_assert_not(model_poll_refresh(model, &error));
+        cr_assert_lt(client_now() - start, LIMIT_MS);
+    }
+    model_free(model);
+    client_free(client);
 }
 
 /* As after Ctrl-Z. Nothing answers, so the request times out in the end. */
