@@ -472,6 +472,30 @@ Test(console_recovery, the_majority_is_not_restored_while_an_outdated_replica_wo
     cr_expect_not_null(strstr(advice_for(7001), first), "but the next step may restore it");
 }
 
+/* 7001 has come back as 7009, without its nodes.conf. */
+Test(console_recovery, replace_does_not_restore_the_majority_for_an_outdated_replica)
+{
+    static const struct {
+        int down_for_7004;
+        bool accepts_loss, is_refused;
+    } cases[] = { { 900, false, true }, { 900, true, false }, { 20, false, false } };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        struct address address = { .ip = "127.0.0.1", .port = 7009 };
+        struct plan plan;
+        struct error error;
+        lose_majority(20, cases[c].down_for_7004);
+        fake_cluster_add_empty(model, 8, address.ip, address.port);
+        fake_cluster_update(model);
+        int old = fake_cluster_find(model, 7001);
+        model->nodes[old]->address.port = 0;
+        bool planned = plan_rejoin(model, old, &address, cases[c].accepts_loss, &plan, &error);
+        cr_assert_not(planned, "7005 has to take over first, in any case");
+        const char *advice =
+            cases[c].is_refused ? "first recover the shard of 7002" : "failover 7005 --takeover";
+        cr_expect_not_null(strstr(error.text, advice), "case %zu: %s", c, error.text);
+    }
+}
+
 Test(console_recovery, elections_are_disabled_if_no_order_of_shards_is_safe)
 {
     lose_majority(900, 900);
