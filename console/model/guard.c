@@ -165,9 +165,17 @@ static bool guard_check_emptied(
  * Slots that are already migrating don't count, so that their moves can be finished. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving)
 {
+    struct slot_set closed = model->nodes[node]->slots;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (model->slots[s].migrating_to != MODEL_NOBODY)
+            slot_set_remove(&closed, s);
+    return guard_may_empty_slots(&closed, leaving);
+}
+
+bool guard_may_empty_slots(const struct slot_set *closed, const struct slot_set *leaving)
+{
     for (unsigned s = SLOT_COUNT; s-- > 0;)
-        if (slot_set_has(&model->nodes[node]->slots, s) &&
-            model->slots[s].migrating_to == MODEL_NOBODY)
+        if (slot_set_has(closed, s))
             return slot_set_has(leaving, s);
     return true;
 }

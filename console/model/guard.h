@@ -38,6 +38,8 @@ bool guard_permits(
 /* Whether a move of these slots is treated as one that leaves the primary without slots. Of any
  * moves that do so together, this is true for at least one. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving);
+/* The same for a node that owns these slots, apart from those that it is migrating. */
+bool guard_may_empty_slots(const struct slot_set *closed, const struct slot_set *leaving);
 
 /* Whether the primary works well enough to move the keys that it has in the slots of others. Before
  * Valkey replaces a primary, the caller counts them there if so, and otherwise on the replica. */

@@ -35,16 +35,23 @@ static int majority_find_outdated(const struct model *model, int primary)
     return loses && !recovery.has_votes ? elected : MODEL_NOBODY;
 }
 
+/* Returns whether the primary's shard is at risk. */
+static bool majority_add_if_at_risk(
+    struct majority_risk *risk, const struct model *model, int primary)
+{
+    int replica = majority_find_outdated(model, primary);
+    if (replica != MODEL_NOBODY && risk->count < 2) {
+        risk->primaries[risk->count] = primary;
+        risk->replicas[risk->count++] = replica;
+    }
+    return replica != MODEL_NOBODY;
+}
+
 struct majority_risk majority_find_risk(const struct model *model)
 {
     struct majority_risk risk = { 0 };
-    for (int i = 0; i < (int)model->node_count; i++) {
-        int replica = majority_find_outdated(model, i);
-        if (replica != MODEL_NOBODY && risk.count < 2) {
-            risk.primaries[risk.count] = i;
-            risk.replicas[risk.count++] = replica;
-        }
-    }
+    for (int i = 0; i < (int)model->node_count; i++)
+        majority_add_if_at_risk(&risk, model, i);
     return risk;
 }
 
@@ -53,16 +60,15 @@ bool majority_endangers_others(
 {
     if (model->nodes[primary]->slot_count == 0 || !model_node_is_lost(model->nodes[primary]))
         return false; /* the number of votes stays the same */
+    struct majority_risk risk = { 0 };
+    bool endangers = false;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (i != primary && majority_find_outdated(model, i) != MODEL_NOBODY &&
-            takeover_count_missing_votes(model, node) == 1 &&
-            (accepted == NULL || !slot_set_is_subset(&node->slots, accepted))) {
-            struct majority_risk risk = majority_find_risk(model);
-            return majority_advise(model, &risk, primary, first);
-        }
+        if (majority_add_if_at_risk(&risk, model, i) && i != primary)
+            endangers |= takeover_count_missing_votes(model, node) == 1 &&
+                         (accepted == NULL || !slot_set_is_subset(&node->slots, accepted));
     }
-    return false;
+    return endangers && majority_advise(model, &risk, primary, first);
 }
 
 /* If several shards are at risk, no order may be safe: each can restore the majority. */
@@ -74,13 +80,18 @@ bool majority_advise(
         return false;
     struct recovery recovery = { .replica = risk->replicas[other], .copy = RECOVERY_OLD_COPY };
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
-    error_set(first,
-        "first %s%s: once most primaries are back, %s may be elected in place of %s, and keys "
-        "would be lost (%s)",
-        risk->count == 1 ? "recover the shard of "
-                         : "run CONFIG SET cluster-replica-no-failover yes on the replicas of all "
-                           "primaries that are down, and undo it when all slots are served",
-        risk->count == 1 ? name.text : "", finding_node_name(model, recovery.replica).text,
-        name.text, recovery_describe_copy(model, risk->primaries[other], &recovery).text);
+    struct error reason;
+    error_set(&reason,
+        "once most primaries are back, %s may be elected in place of %s, and keys would be lost "
+        "(%s)",
+        finding_node_name(model, recovery.replica).text, name.text,
+        recovery_describe_copy(model, risk->primaries[other], &recovery).text);
+    if (risk->count == 1)
+        error_set(first, "first recover the shard of %s: %s", name.text, reason.text);
+    else
+        error_set(first,
+            "first run CONFIG SET cluster-replica-no-failover yes on the replicas of all primaries "
+            "that are down, and undo it when all slots are served: %s",
+            reason.text);
     return true;
 }

@@ -7,6 +7,7 @@
  * its new owner. In an atomic move, the last batch is checked. */
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/guard.h"
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
 
@@ -42,10 +43,7 @@ static bool step_last_may_empty(const struct operation *operation, const struct 
         slot_set_add_range(&owned, line->node->ranges[i].first, line->node->ranges[i].last);
     for (size_t i = 0; i < view->move_count; i++)
         slot_set_remove(&owned, view->moves[i].slot);
-    for (unsigned s = SLOT_COUNT; s-- > 0;)
-        if (slot_set_has(&owned, s))
-            return slot_set_has(step_current(operation)->slots, s);
-    return true;
+    return guard_may_empty_slots(&owned, step_current(operation)->slots);
 }
 
 static void step_last_on_nodes(
