@@ -12,7 +12,7 @@
 #include "console/client/client.h"
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/operation/members.h"
 #include <errno.h>

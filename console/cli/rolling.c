@@ -15,6 +15,7 @@
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"

@@ -5,7 +5,7 @@
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include <string.h>
 
 enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */

@@ -7,7 +7,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

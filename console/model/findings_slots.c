@@ -7,7 +7,7 @@
 #include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/model/slots.h"
 #include "console/model/takeover.h"
 #include <stdio.h>

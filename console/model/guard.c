@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/majority.h"
 #include "console/model/open_slots.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "console/model/majority.h"
 
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 
 /* A replica that hasn't been connected since its start counts as too old for an election, unless

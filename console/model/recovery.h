@@ -1,9 +1,13 @@
 /* What to do about a lost primary, so that no key that any node still has is lost. The advice of
- * `check` and the dashboard is based on this, and so does guard.h for all operations. */
+ * `check` and the dashboard is based on this, and so does guard.h for all operations.
+ * recovery_text.h puts it into words. */
 #ifndef CONSOLE_MODEL_RECOVERY_H
 #define CONSOLE_MODEL_RECOVERY_H
 
 #include "console/model/model.h"
+
+/* Replicas report whole seconds, and notice a lost primary at different times. */
+enum { RECOVERY_SLACK_MS = 3000 };
 
 /* How much of the primary's data a replica that answers has. */
 enum recovery_copy {
@@ -54,14 +58,8 @@ int recovery_find_successor(const struct model *model, int primary);
 /* How many keys the replica would delete in a takeover, because they are in slots that it knows
  * neither as its primary's nor as open; as last counted (key_count.h). */
 int64_t recovery_count_strays(const struct model *model, int replica);
-/* That number, and how to save these keys, in a sentence. */
-struct finding_text recovery_describe_strays(
-    const struct model *model, const struct recovery *recovery);
 /* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
 struct model_last_seen recovery_last_known(const struct model_node *node);
-/* How to bring back a node without slots that is down. Its data will be replaced by that of its
- * shard's primary, so its files come first unless that primary is likely to have it all. */
-struct finding_text recovery_advise_return(const struct model *model, int index);
 /* Whether these are fewer than half of the keys without an expiry that the lost primary had when it
  * was last seen. */
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys);
@@ -72,21 +70,6 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b);
 bool recovery_has_candidate(const struct model *model, int primary);
 /* Whether the other primaries will elect a replica soon, without intervention. */
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery);
-/* What the replica has: "7004 has 6,663 of 6,663 keys". */
-struct finding_text recovery_describe_copy(
-    const struct model *model, int primary, const struct recovery *recovery);
-/* What is lost if the replica takes over now, in a sentence. */
-struct finding_text recovery_describe_loss(
-    const struct model *model, int primary, const struct recovery *recovery);
-/* "start 7001 again", with the directive that it needs to load its newest data. */
-struct finding_text recovery_describe_start(const struct model *model, int node);
-/* The alternative to promoting the replica now: "it is safer to start 7001 again". */
-struct finding_text recovery_describe_alternative(
-    const struct model *model, int primary, const struct recovery *recovery);
-/* What to do, the safe way first, and what each way loses. `command` makes the replica take
- * over. */
-void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
-    const char *command, char *text, size_t size);
 /* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
  * keys, or was restarted with older data or none: a synchronization would delete them, as would a
  * reset. */
@@ -106,13 +89,16 @@ bool recovery_is_restart_certain(
     const struct model_node *primary, const struct model_node *replica);
 /* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
-/* What such a replica has, and what its primary has, in a sentence. */
-struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
-/* What to do if the only known node may have come back without its nodes.conf: it has no config
- * epoch, and some of the slots, with enough keys for each of them. Empty otherwise. */
-struct finding_text recovery_advise_lone_node(const struct model *model);
 /* Whether this node saves neither an RDB file nor an append-only file. False if that isn't
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);
+enum recovery_disk recovery_disk_of(const struct model_node *node);
+/* Unless it does, a power failure cuts off the end of its append-only file. */
+bool recovery_syncs_every_write(const struct model_node *node);
+/* Whether a replica that doesn't answer may have data on its disk. Redis and Valkey keep the RDB
+ * file of the last full synchronization. */
+bool recovery_may_have_data(const struct model *model, const struct model_node *replica);
+/* Whether the replica still follows the replication history that the node was last seen with. */
+bool recovery_has_followed(const struct model_node *node, const struct model_node *replica);
 
 #endif

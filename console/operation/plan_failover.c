@@ -6,6 +6,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/majority.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"

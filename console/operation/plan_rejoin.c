@@ -9,6 +9,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/majority.h"
+#include "console/model/recovery_text.h"
 #include "console/operation/plan_build.h"
 
 struct rejoin {

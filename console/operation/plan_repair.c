@@ -9,7 +9,7 @@
 #include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"

@@ -5,6 +5,7 @@
 #include "console/model/build.h"
 #include "console/model/guard.h"
 #include "console/model/lost_keys.h"
+#include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"

@@ -1,0 +1,411 @@
+#include "console/model/recovery_text.h"
+
+#include "common/text.h"
+#include "console/model/capacity.h"
+#include "console/model/format.h"
+#include "console/model/replica_json.h"
+#include "console/model/takeover.h"
+#include <string.h>
+
+struct finding_text recovery_describe_last_copy(const struct model *model, int replica)
+{
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    struct finding_text text;
+    struct format own, its;
+    int64_t keys = model->nodes[replica]->figures.keys,
+            others = model->nodes[primary]->figures.keys;
+    const char *loss = recovery_is_restart_certain(model->nodes[primary], model->nodes[replica])
+                           ? "has lost writes in a restart, although it now has"
+                           : "may have lost writes in a restart, although it now has";
+    text_print(text.text, sizeof text.text, "replica %s has %s, but its primary %s %s %s",
+        finding_node_name(model, replica).text, format_keys(&own, keys),
+        finding_node_name(model, primary).text, others < keys ? "has only" : loss,
+        format_count(&its, others));
+    return text;
+}
+
+struct finding_text recovery_describe_strays(
+    const struct model *model, const struct recovery *recovery)
+{
+    struct finding_text text;
+    struct format keys;
+    bool is_known = recovery->strays != RECOVERY_STRAYS_UNKNOWN;
+    text_print(text.text, sizeof text.text,
+        "run SAVE on %s, and copy its RDB file for slotctl restore --missing (which also restores "
+        "keys deleted later): Valkey %s %s in the slots of other shards",
+        finding_node_name(model, recovery->replica).text, is_known ? "would delete" : "may delete",
+        is_known ? format_keys(&keys, recovery->strays) : "uncounted keys");
+    return text;
+}
+
+struct finding_text recovery_describe_copy(
+    const struct model *model, int primary, const struct recovery *recovery)
+{
+    const struct model_node *node = model->nodes[primary],
+                            *replica = model->nodes[recovery->replica];
+    struct finding_text text, name = finding_node_name(model, recovery->replica);
+    struct format own, all, age;
+    if (model_has_other_data(model, replica))
+        text_print(text.text, sizeof text.text,
+            "%s has only the keys of another shard, because it has not synchronized yet",
+            name.text);
+    else if (replica->figures_at == 0)
+        text_print(
+            text.text, sizeof text.text, "%s doesn't report how many keys it has", name.text);
+    else if (node->figures_at != 0 && node->figures.keys >= replica->figures.keys)
+        text_print(text.text, sizeof text.text, "%s has %s of %s", name.text,
+            format_count(&own, replica->figures.keys), format_keys(&all, node->figures.keys));
+    else if (node->figures_at == 0 && node->last_seen.slots > 0 &&
+             node->last_seen.keys >= replica->figures.keys)
+        text_print(text.text, sizeof text.text, "%s has %s of the %s seen %s ago", name.text,
+            format_count(&own, replica->figures.keys), format_keys(&all, node->last_seen.keys),
+            format_duration(&age, model_last_seen_age(model, node)));
+    else
+        text_print(text.text, sizeof text.text, "%s has %s", name.text,
+            format_keys(&all, replica->figures.keys));
+    size_t len = strlen(text.text);
+    if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
+        text_print(text.text + len, sizeof text.text - len,
+            ", and its %s may be unable to read data from %s", replica->figures.version,
+            node->figures.version);
+    return text;
+}
+
+/* " (replica 7004 may have more ...)", with what it had if that is known. */
+static void recovery_describe_lost_replica(
+    const struct model *model, int replica, char *text, size_t size)
+{
+    int64_t keys = recovery_last_known(model->nodes[replica]).keys;
+    struct format count;
+    text_print(text, size, " (replica %s may have more%s%s: copy its files before you start it)",
+        finding_node_name(model, replica).text, keys > 0 ? ", and last had " : "",
+        keys > 0 ? format_keys(&count, keys) : "");
+}
+
+struct finding_text recovery_describe_loss(
+    const struct model *model, int primary, const struct recovery *recovery)
+{
+    static const char *const losses[] = {
+        [RECOVERY_NO_COPY] = "the keys of %s are lost",
+        [RECOVERY_OLD_COPY] = "more recent writes to %s are lost",
+        [RECOVERY_FULL_COPY] = "at most the last writes to %s are lost",
+    };
+    struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
+                              name = finding_node_name(model, primary);
+    char loss[120];
+    text_print(loss, sizeof loss, losses[recovery->copy], name.text);
+    text_print(text.text, sizeof text.text, "%s; %s%s%s", copy.text,
+        recovery->strays > 0 ? "apart from keys of other shards, " : "",
+        !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
+            ? "apart from evictions, "
+            : "",
+        recovery->is_harmless ? "no other node has more" : loss);
+    size_t len = strlen(text.text);
+    enum replica_json json = replica_json_of(model, model->nodes[recovery->replica]);
+    if (json != REPLICA_JSON_SAME)
+        len += text_print(text.text + len, sizeof text.text - len, "; %s",
+            json == REPLICA_JSON_LACKS ? "any JSON documents may be lost too"
+                                       : "JSON documents may be lost or differ");
+    if (recovery->lost_has_more)
+        recovery_describe_lost_replica(
+            model, recovery->lost_replica, text.text + len, sizeof text.text - len);
+    else if (recovery->rival != MODEL_NOBODY)
+        text_print(text.text + len, sizeof text.text - len, " (replica %s may have other keys)",
+            finding_node_name(model, recovery->rival).text);
+    return text;
+}
+
+/* Whether a start may delete keys that the node's files have in the slots of others. They can't be
+ * counted while it is down. A node that was never seen may run what the others do. */
+static bool recovery_start_deletes_strays(const struct model *model, const struct model_node *node)
+{
+    if (node->replica || recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
+        return false;
+    if (node->figures_at != 0)
+        return model_node_deletes_strays(node);
+    if (node->last_seen.wall != 0)
+        return strncmp(node->last_seen.version, "valkey ", 7) == 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model_node_deletes_strays(model->nodes[i]))
+            return true;
+    return false;
+}
+
+/* CONFIG SET may have enabled the append-only file after the node started, in
+ * which case it is loaded only if the configuration file is changed as well. The existence of such
+ * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
+ * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. But
+ * its rewrite may have finished since the last poll, so the files are copied first. */
+struct finding_text recovery_describe_start(const struct model *model, int node)
+{
+    struct finding_text text;
+    enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
+    enum model_aof aof = model->nodes[node]->figures.aof;
+    bool is_copied =
+        disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
+    text_print(text.text, sizeof text.text, "start %s again%s%s%s",
+        finding_node_name(model, node).text,
+        model->nodes[node]->address.port == 0 ? " from its old files" : "",
+        disk == RECOVERY_DISK_FULL ? " with appendonly yes"
+        : aof == MODEL_AOF_UNCERTAIN
+            ? " after you have copied its directory (with appendonly yes, unless CONFIG SET had "
+              "enabled that and no rewrite had finished)"
+        : disk == RECOVERY_DISK_UNKNOWN
+            ? " (with appendonly yes if it was writing an append-only file)"
+        : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
+                                        "unless its log shows that the rewrite had finished)"
+                                      : "",
+        is_copied || !recovery_start_deletes_strays(model, model->nodes[node])
+            ? ""
+            : ", but copy its files first (Valkey deletes any keys in the slots of other shards)");
+    return text;
+}
+
+struct finding_text recovery_describe_alternative(
+    const struct model *model, int primary, const struct recovery *recovery)
+{
+    struct finding_text text, name = finding_node_name(model, primary);
+    const char *format = "first make sure that %s isn't running";
+    if (!recovery->takes_over) {
+        format = "it is safer to %s";
+        text_print(name.text, sizeof name.text, "%s%s",
+            recovery->copy == RECOVERY_NO_COPY || recovery_syncs_every_write(model->nodes[primary])
+                ? ""
+                : "back up the replica's keys, and ",
+            recovery_describe_start(model, primary).text);
+    } else if (model->nodes[primary]->figures.aof == MODEL_AOF_UNCERTAIN &&
+               recovery->copy == RECOVERY_FULL_COPY) {
+        format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
+                 "start it before the takeover";
+    } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
+        format = "if %s was writing an append-only file (after CONFIG SET, a rewrite must have "
+                 "finished), back up the replica's keys, and restart the primary with appendonly "
+                 "yes instead";
+    } else if (recovery->copy == RECOVERY_OLD_COPY) {
+        format = "first check which data %s and its other replicas have on their disks";
+    } else if (recovery->has_ended && recovery->disk != RECOVERY_DISK_EMPTY) {
+        format = "copy the files of %s, and don't start it before the takeover";
+    }
+    text_print(text.text, sizeof text.text, format, name.text);
+    return text;
+}
+
+struct finding_text recovery_advise_lone_node(const struct model *model)
+{
+    struct finding_text text = { "" };
+    const struct model_node *node = model->node_count == 1 ? model->nodes[0] : NULL;
+    if (node != NULL && node->figures.keys >= node->slot_count && node->config_epoch == 0 &&
+        node->slot_count > 0 && node->slot_count < SLOT_COUNT)
+        text_print(text.text, sizeof text.text,
+            "if %s was restarted without its nodes.conf, add it to its cluster again: slotctl -h "
+            "OTHER replace OLD-ID %s:%u (slotctl -h OTHER check shows the ID)",
+            finding_node_name(model, 0).text, node->address.ip, node->address.port);
+    return text;
+}
+
+struct finding_text recovery_advise_return(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    struct finding_text text = {
+        "start it again; if keys have been missing since it failed, copy "
+        "its files first, because its primary's data will replace its own"
+    };
+    if (primary == MODEL_NOBODY || primary == index)
+        return text;
+    const struct model_node *other = model->nodes[primary];
+    bool is_lost = model_node_is_lost(other);
+    if (node->replica &&
+        (!recovery_may_have_data(model, node) || (!is_lost && recovery_has_followed(node, other))))
+        return (struct finding_text){ "start it again" };
+    const char *why = NULL;
+    if (is_lost)
+        why = "is down, too, and may come back with older data";
+    else if (finding_has_figures(other) && recovery_lacks_most(node, other->figures.keys))
+        why = "lacks most of the keys that it had";
+    else if (finding_has_figures(other) && other->figures.uptime >= 0 &&
+             other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)
+        why = "may have been restarted with older data since it failed";
+    if (why != NULL)
+        text_print(text.text, sizeof text.text,
+            "start it again only after you have copied its files: they will be overwritten with "
+            "the data of %s, which %s",
+            finding_node_name(model, primary).text, why);
+    return text;
+}
+
+/* "7004 or 7005": the replicas that don't answer and may have data on their disks, except one.
+ * Which has the newest can't be known: files may be older than the offsets that were last seen. */
+static struct finding_text recovery_name_lost_replicas(
+    const struct model *model, int primary, int except, const char *separator)
+{
+    struct finding_text text = { "" };
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
+    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    size_t len = 0;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *node = model->nodes[replicas[r]];
+        if (replicas[r] != except && model_node_is_lost(node) &&
+            recovery_may_have_data(model, node))
+            len += text_print(text.text + len, sizeof text.text - len, "%s%s",
+                len > 0 ? separator : "", finding_node_name(model, replicas[r]).text);
+    }
+    return text;
+}
+
+/* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
+static struct finding_text recovery_describe_leftovers(const struct model *model, int primary)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++)
+        if (i != primary &&
+            slot_set_overlaps(&model->nodes[i]->leftovers, &model->nodes[primary]->slots))
+            text_print(text.text, sizeof text.text,
+                ", except for copies of some slots that may be outdated, such as on %s",
+                finding_node_name(model, i).text);
+    return text;
+}
+
+/* No replica that answers has the data. If the primary saves nothing, it comes back empty, and its
+ * replicas would copy that. */
+static void recovery_advise_start(const struct model *model, int primary,
+    const struct recovery *recovery, char *text, size_t size)
+{
+    struct finding_text name = finding_node_name(model, primary),
+                        replicas =
+                            recovery_name_lost_replicas(model, primary, MODEL_NOBODY, " or "),
+                        others = recovery_name_lost_replicas(
+                            model, primary, recovery->lost_replica, " and "),
+                        start = recovery_describe_start(model, primary), copy = { "" };
+    if (recovery->replica != MODEL_NOBODY)
+        text_print(copy.text, sizeof copy.text, " (%s)",
+            recovery_describe_copy(model, primary, recovery).text);
+    if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
+        text_print(text, size,
+            "start %s again to serve these slots. Its keys are lost: it saves nothing to disk, and "
+            "no other node has them%s%s",
+            name.text, copy.text, recovery_describe_leftovers(model, primary).text);
+    else if (recovery->lost_replica == MODEL_NOBODY)
+        text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
+            recovery_describe_leftovers(model, primary).text);
+    else if (recovery->disk == RECOVERY_DISK_EMPTY)
+        text_print(text, size,
+            "%s and let it take over before you start %s, which saves nothing to disk and would "
+            "come back empty%s%s%s",
+            recovery_describe_start(model, recovery->lost_replica).text, name.text,
+            others.text[0] != '\0' ? ". Before you start " : "", others.text,
+            others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
+    else if (recovery->disk != RECOVERY_DISK_FULL)
+        text_print(text, size,
+            "find out whether %s or its replica %s has the newest data on disk; slotctl can't "
+            "tell. "
+            "Start that node first, and if it is a replica, let it take over: otherwise the data "
+            "of %s replaces its own",
+            name.text, replicas.text, name.text);
+    else
+        text_print(text, size,
+            "%s; if that is impossible, start its replica %s, which may lack the last writes",
+            start.text, replicas.text);
+}
+
+/* Why the replica should take over before the primary is started again. */
+static struct finding_text recovery_reason(
+    const struct model_node *primary, const struct recovery *recovery)
+{
+    const struct model_figures *figures = &primary->figures;
+    struct finding_text text;
+    struct format age, changes;
+    if (recovery->disk == RECOVERY_DISK_EMPTY)
+        return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
+    if (recovery->disk == RECOVERY_DISK_UNKNOWN)
+        return (struct finding_text){ "may come back without its data" };
+    if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
+        return (struct finding_text){ "has only its last RDB file" };
+    text_print(text.text, sizeof text.text,
+        "has only its last RDB file, which is missing the last %s (changes: %s) unless it was "
+        "saved at shutdown",
+        format_duration(&age, figures->clock_us / 1000 - figures->saved_at * 1000),
+        format_count(&changes, figures->unsaved_changes));
+    return text;
+}
+
+/* What to do before the primary is started from its append-only file, which replaces the keys of
+ * the replica. Empty if that file has all writes. */
+static struct finding_text recovery_advise_backup(
+    const struct model *model, int primary, int replica)
+{
+    struct finding_text text = { "" };
+    if (!recovery_syncs_every_write(model->nodes[primary]))
+        text_print(text.text, sizeof text.text,
+            "run SAVE on %s and copy its RDB file (for slotctl restore --missing, if a crash of "
+            "the host has lost writes), and ",
+            finding_node_name(model, replica).text);
+    return text;
+}
+
+/* The replica has data. The primary may have saved writes that no replica has received, above all
+ * if it was shut down cleanly. */
+static void recovery_advise_takeover(const struct model *model, int primary,
+    const struct recovery *recovery, const char *command, char *text, size_t size)
+{
+    char aof[2 * sizeof(struct finding_text)] = "";
+    struct finding_text name = finding_node_name(model, primary),
+                        replica = finding_node_name(model, recovery->replica),
+                        copy = recovery_describe_copy(model, primary, recovery), file = { "" },
+                        rival = { "" }, unreachable = { "" };
+    if (!recovery->has_ended)
+        text_print(unreachable.text, sizeof unreachable.text,
+            "make sure that %s isn't running, which slotctl can't verify from here. Then ",
+            name.text);
+    /* With a full copy, the takeover is safe whether or not the file is complete. */
+    if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
+        (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
+            recovery->copy != RECOVERY_FULL_COPY))
+        text_print(aof, sizeof aof,
+            "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
+            "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
+            name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
+    if (recovery->disk != RECOVERY_DISK_EMPTY)
+        text_print(file.text, sizeof file.text,
+            "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
+            "%s lacks), and ",
+            name.text, replica.text);
+    if (recovery->rival != MODEL_NOBODY)
+        text_print(rival.text, sizeof rival.text,
+            "run SAVE on %s and copy its RDB file (it may have other keys), and ",
+            finding_node_name(model, recovery->rival).text);
+    text_print(text, size, "%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
+        unreachable.text, aof, file.text, rival.text, replica.text, name.text, copy.text, name.text,
+        recovery_reason(model->nodes[primary], recovery).text, command);
+}
+
+void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
+    const char *command, char *text, size_t size)
+{
+    size_t len = 0;
+    if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
+        len = text_print(
+            text, size, "%s. Then ", capacity_describe_eviction(model, recovery->replica).text);
+    if (recovery->strays > 0)
+        len += text_print(
+            text + len, size - len, "%s. Then ", recovery_describe_strays(model, recovery).text);
+    text += len;
+    size -= len;
+    if (recovery->replica == MODEL_NOBODY || recovery->copy == RECOVERY_NO_COPY)
+        recovery_advise_start(model, primary, recovery, text, size);
+    else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)
+        text_print(text, size,
+            "first %s%s: this replica may have more keys than %s. Then run slotctl check again",
+            model->nodes[primary]->address.port == 0 ? "copy the replica's files, and " : "",
+            recovery_describe_start(model, recovery->lost_replica).text,
+            finding_node_name(model, recovery->replica).text);
+    else if (recovery->takes_over)
+        recovery_advise_takeover(model, primary, recovery, command, text, size);
+    else
+        text_print(text, size,
+            "%s%s. If that is impossible, let its replica take over, which may lack the last "
+            "writes (%s): %s",
+            recovery_advise_backup(model, primary, recovery->replica).text,
+            recovery_describe_start(model, primary).text,
+            recovery_describe_copy(model, primary, recovery).text, command);
+}

@@ -1,0 +1,34 @@
+/* Sentences for what recovery.h has found: what each node has, and what to do in which order. */
+#ifndef CONSOLE_MODEL_RECOVERY_TEXT_H
+#define CONSOLE_MODEL_RECOVERY_TEXT_H
+
+#include "console/model/recovery.h"
+
+/* What a replica that is the last copy has, and what its primary has, in a sentence. */
+struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
+/* How many keys a takeover would delete (recovery_count_strays), and how to save them. */
+struct finding_text recovery_describe_strays(
+    const struct model *model, const struct recovery *recovery);
+/* What the replica has: "7004 has 6,663 of 6,663 keys". */
+struct finding_text recovery_describe_copy(
+    const struct model *model, int primary, const struct recovery *recovery);
+/* What is lost if the replica takes over now, in a sentence. */
+struct finding_text recovery_describe_loss(
+    const struct model *model, int primary, const struct recovery *recovery);
+/* "start 7001 again", with the directive that it needs to load its newest data. */
+struct finding_text recovery_describe_start(const struct model *model, int node);
+/* The alternative to promoting the replica now: "it is safer to start 7001 again". */
+struct finding_text recovery_describe_alternative(
+    const struct model *model, int primary, const struct recovery *recovery);
+/* What to do if the only known node may have come back without its nodes.conf: it has no config
+ * epoch, and some of the slots, with enough keys for each of them. Empty otherwise. */
+struct finding_text recovery_advise_lone_node(const struct model *model);
+/* How to bring back a node without slots that is down. Its data will be replaced by that of its
+ * shard's primary, so its files come first unless that primary is likely to have it all. */
+struct finding_text recovery_advise_return(const struct model *model, int index);
+/* What to do, the safe way first, and what each way loses. `command` makes the replica take
+ * over. */
+void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
+    const char *command, char *text, size_t size);
+
+#endif
