@@ -3,6 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery_text.h"
 
 enum {
     NEARLY_PERCENT = 90,
@@ -21,6 +22,7 @@ static void findings_add_full(
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
     finding_advise(finding, "close some client connections: while the node is full, maxclients "
                             "can't be raised remotely");
+    recovery_advise_backup_first(finding, model, node);
     finding->severity = FINDING_PROBLEM;
 }
 
@@ -42,7 +44,12 @@ static void findings_find_many_clients(
             "%s %s clients: %lld are connected, and maxclients is %lld",
             finding_node_name(model, i).text, rejected > 0 ? "rejects" : "will soon reject",
             (long long)figures->clients, (long long)figures->clients_max);
-        finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
+        if (recovery_is_shielded_by_maxclients(model, i)) {
+            finding_advise(finding, "raise maxclients, or close some client connections");
+            recovery_advise_backup_first(finding, model, i);
+        } else {
+            finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
+        }
         if (rejected > 0)
             finding->severity = FINDING_PROBLEM;
     }

@@ -96,6 +96,7 @@ static void findings_find_hidden(
             node->misplaced ? findings_announce_advice
                             : "clients on this network can't use it either: check the firewall "
                               "and the address that it announces (cluster-announce-ip)");
+        recovery_advise_backup_first(finding, model, i);
     }
 }
 

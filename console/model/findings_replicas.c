@@ -5,7 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
 #include <string.h>
@@ -158,9 +158,11 @@ static void findings_find_no_link(
         const char *failure = "", *meaning = "", *advice = "see its log for the reason";
         bool login = false;
         if (model_cannot_load(model, node) && !recovery_is_last_copy(model, i)) {
-            finding_advise(finding_add(findings, row, model, i, "%s",
-                               finding_describe_unreadable(model, i).text),
-                "%s", findings_format_advice);
+            struct finding *finding = finding_add(
+                findings, row, model, i, "%s", finding_describe_unreadable(model, i).text);
+            finding_advise(finding, "%s", findings_format_advice);
+            if (recovery_risks_sync(model, i))
+                recovery_advise_backup_first(finding, model, primary);
             continue;
         }
         if (node->syncs && primary != MODEL_NOBODY &&
@@ -196,17 +198,21 @@ static void findings_find_no_link(
         if (finding->cause != NULL)
             continue;
         struct format own, its;
-        if (recovery_may_have_more(model, i))
+        if (recovery_may_have_more(model, i)) {
             finding_advise(finding,
                 "first run SAVE on %s and copy its RDB file (for slotctl restore FILE --missing): "
                 "it may have writes that its primary lacks, and a synchronization would delete "
                 "them (it has %s, and its primary has %s). Then %s",
                 finding->name, format_keys(&own, node->figures.keys),
                 format_count(&its, model->nodes[primary]->figures.keys), advice);
-        else if (login)
-            finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
-        else if (!node->syncs)
+        } else if (recovery_risks_sync(model, i)) {
             finding_advise(finding, "%s", advice);
+            recovery_advise_backup_first(finding, model, primary);
+        } else if (login) {
+            finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
+        } else if (!node->syncs) {
+            finding_advise(finding, "%s", advice);
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
+#include "console/model/recovery_text.h"
 #include <string.h>
 
 /* Adds a finding if two nodes of the cluster have different values, and returns it, or NULL. get
@@ -60,6 +61,8 @@ static void findings_find_other_settings(
             finding_advise(finding, "raise it in the configuration files; this requires a restart");
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
+        if (setting_is_secret(s) || s == SETTING_DATABASES)
+            recovery_advise_backup_first(finding, model, MODEL_NOBODY);
     }
 }
 
@@ -68,9 +71,11 @@ static void findings_find_other_versions(
 {
     struct finding *finding =
         findings_compare_nodes(findings, row, model, "the version", findings_get_version, 0);
-    if (finding != NULL)
-        finding_advise(finding, "run the same program and version on all nodes; slotctl rolling "
-                                "restarts them one at a time");
+    if (finding == NULL)
+        return;
+    finding_advise(finding, "run the same program and version on all nodes; slotctl rolling "
+                            "restarts them one at a time");
+    recovery_advise_backup_first(finding, model, MODEL_NOBODY);
 }
 
 static void findings_find_missing_libraries(

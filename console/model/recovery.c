@@ -206,6 +206,30 @@ bool recovery_is_last_copy(const struct model *model, int replica)
                                   recovery_came_back_empty(primary, node));
 }
 
+bool recovery_risks_sync(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return false;
+    const struct model_node *primary = model->nodes[index];
+    if (primary->contact == MODEL_CLIENTS_FULL || primary->contact == MODEL_LOGIN_REFUSED ||
+        primary->contact == MODEL_TLS_REFUSED || primary->health == MODEL_HIDDEN)
+        return finding_has_figures(node) && !node->figures.link_up && !node->syncs &&
+               node->figures.keys > 0;
+    return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica);
+}
+
+bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    const struct model_figures *figures = &node->figures;
+    bool is_full = figures->clients >= figures->clients_max ||
+                   finding_growth(node, figures->connections_rejected,
+                       node->earlier[0].connections_rejected) > 0;
+    return is_full && model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
+}
+
 int recovery_find_last_copy(const struct model *model, int primary)
 {
     return model_find_replica(model, primary, recovery_is_last_copy);

@@ -78,6 +78,11 @@ bool recovery_is_last_copy(const struct model *model, int replica);
  * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
+/* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
+ * or is the last copy, or its primary is running but can't be asked what it has. */
+bool recovery_risks_sync(const struct model *model, int replica);
+/* Whether the primary has reached maxclients, which may be all that keeps such a replica out. */
+bool recovery_is_shielded_by_maxclients(const struct model *model, int primary);
 /* Whether the node is known to have loaded no keys since its start, from a file or a primary. */
 bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection.

@@ -1,5 +1,6 @@
 #include "console/model/recovery_text.h"
 
+#include "common/buffer.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -408,4 +409,24 @@ void recovery_advise(const struct model *model, int primary, const struct recove
             recovery_advise_backup(model, primary, recovery->replica).text,
             recovery_describe_start(model, primary).text,
             recovery_describe_copy(model, primary, recovery).text, command);
+}
+
+void recovery_advise_backup_first(struct finding *finding, const struct model *model, int primary)
+{
+    struct buffer names = { 0 };
+    for (int i = 0; i < (int)model->node_count; i++)
+        if ((primary == MODEL_NOBODY ||
+                node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id)) &&
+            recovery_risks_sync(model, i))
+            buffer_printf(
+                &names, "%s%s", names.len > 0 ? " and " : "", finding_node_name(model, i).text);
+    if (names.len > 0 && finding->advice[0] != '\0') {
+        char then[sizeof finding->advice];
+        memcpy(then, finding->advice, sizeof then);
+        finding_advise(finding,
+            "first run SAVE on %.*s and copy the RDB file (for slotctl restore FILE --missing): a "
+            "replica that reconnects deletes any writes that its primary lacks. Then %s",
+            (int)names.len, names.data, then);
+    }
+    buffer_free(&names);
 }

@@ -3,6 +3,7 @@
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
 #include <stdio.h>
@@ -133,10 +134,15 @@ bool plan_repair_maxclients(const struct repair *repair)
     const struct model_node *full = plan_repair_node(repair);
     if (full == NULL)
         return false;
+    if (recovery_is_shielded_by_maxclients(model, model_find_id(model, &full->id)))
+        return error_set(repair->error,
+            "a replica of %s may lose keys if it can connect again: see slotctl check",
+            repair->finding->name);
     int64_t limit = full->figures.clients_max;
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
-            model->nodes[i]->figures.clients_max == limit)
+            model->nodes[i]->figures.clients_max == limit &&
+            !recovery_is_shielded_by_maxclients(model, i))
             plan_add_node(repair->plan, model, i);
     plan_note(repair->plan, "if clients leak connections, this only buys time to find them");
     /* More clients than the limit are connected if it has been lowered. */

@@ -405,6 +405,35 @@ Test(console_recovery, a_replica_that_may_have_more_is_saved_before_it_is_reconn
     }
 }
 
+static void expect_backup_first(const char *kind, bool expected)
+{
+    const char *advice = fake_cluster_finding(model, kind)->advice;
+    cr_expect_eq(strstr(advice, "first run SAVE on 7005") == advice, expected, "%s", advice);
+}
+
+Test(console_recovery, no_other_advice_reconnects_such_a_replica_without_a_backup)
+{
+    static const char info[] = "master_replid:%s\r\nconnected_clients:10\r\nmaxclients:10\r\n"
+                               "db0:keys=%d,expires=0\r\n";
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:-1");
+    setting_keep(&replica->settings, BYTES("masterauth"), BYTES("stale"));
+    setting_keep(&primary->settings, BYTES("masterauth"), BYTES("new"));
+    for (int restarted = 0; restarted < 2; restarted++) {
+        say(7001, scratch_printf(info, restarted ? "new" : "old", ALL));
+        fake_cluster_update(model);
+        expect_backup_first("settings-differ", restarted);
+        expect_backup_first("clients-nearly-full", restarted);
+        cr_expect_eq(fake_cluster_finding(model, "clients-nearly-full")->repair,
+            restarted ? REPAIR_NONE : REPAIR_MAXCLIENTS);
+    }
+    say(7001, scratch_printf(info, "old", ALL));
+    primary->contact = MODEL_CLIENTS_FULL; /* so it may have been restarted since */
+    findings_update(model, model->merged_at, model->merged_wall);
+    expect_backup_first("clients-nearly-full", true);
+}
+
 /* --- the order of shards --- */
 
 static const char *advice_for(int port)
