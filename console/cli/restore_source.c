@@ -16,6 +16,14 @@
 
 enum { FILES_MAX = 10000 };
 
+/* Without appendonly, the server would ignore the file. In cluster mode, it could join the cluster
+ * with the ID of the original. */
+const char restore_source_aof_advice[] =
+    "To convert an append-only file, copy the whole appendonlydir (or the single appendonly.aof) "
+    "into an empty directory DIR. Start the server program that wrote it with --dir DIR --port "
+    "PORT --appendonly yes --cluster-enabled no; add --appenddirname and --appendfilename if the "
+    "names differ. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb";
+
 static struct restore_file *restore_source_add(
     struct restore_source *source, const char *folder, const char *name)
 {
@@ -126,10 +134,9 @@ static bool restore_source_list(
     /* An RDB file beside an append-only file may be outdated, or only its base. */
     if (restore_source_has_aof(AT_FDCWD, path, 1))
         return error_set(error,
-            "%s contains an append-only file, which can't be restored: start a separate server "
-            "with a copy of it, run SAVE there, and restore that RDB file. The RDB files in this "
-            "directory can be restored one by one, but may lack later writes",
-            path);
+            "the directory contains an append-only file, so its RDB files may lack later "
+            "writes. %s",
+            restore_source_aof_advice);
     if (source->count == 0)
         return error_set(error, "%s has no RDB file (*.rdb)", path);
     qsort(source->files, source->count, sizeof *source->files, restore_source_compare);

@@ -22,6 +22,9 @@ struct restore_source {
     size_t count;
 };
 
+/* How to make an RDB file from an append-only file. */
+extern const char restore_source_aof_advice[];
+
 /* path: a folder, or a file. False: there is nothing to restore, or a file of a backup is
  * missing. */
 bool restore_source_find(struct restore_source *source, const char *path, struct error *error);
