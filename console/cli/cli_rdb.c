@@ -68,6 +68,9 @@ bool cli_rdb_next(struct cli_rdb *file, struct rdb_record *record, struct error 
             file->database = record->database;
         if (record->kind == RDB_RECORD_AUX && bytes_is(record->name, "ctime"))
             number_parse(record->value, &file->saved_at);
+        if (record->kind == RDB_RECORD_AUX &&
+            (bytes_is(record->name, "aof-base") || bytes_is(record->name, "aof-preamble")))
+            file->is_aof_base = bytes_is(record->value, "1");
     } while (record->kind < RDB_RECORD_FUNCTION);
     return true;
 }

@@ -120,9 +120,10 @@ static int restore_look_for_obstacles(struct restore *restore)
     struct format count;
     if (restore->damage.len > 0 && !restore->partial) {
         return cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because files are damaged:\n%.*s--partial restores what can be "
-            "read",
-            BYTES_SHOWN(buffer_bytes(&restore->damage), 700));
+            "nothing was written, because files are damaged or incomplete:\n%.*s--partial restores "
+            "what can be read%s%s",
+            BYTES_SHOWN(buffer_bytes(&restore->damage), restore->has_aof ? 400 : 700),
+            restore->has_aof ? "\n" : "", restore->has_aof ? restore_source_aof_advice : "");
     }
     if (restore->duplicates > 0)
         return restore_fail_duplicates(restore);

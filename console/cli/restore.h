@@ -34,6 +34,7 @@ struct restore {
     struct cli_functions functions;
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
+    bool has_aof;         /* one of those is an append-only file, or a part of one */
     uint64_t checksum;    /* of all files */
 
     int64_t position; /* keys read for writing so far, including unwanted ones */

@@ -134,6 +134,25 @@ static bool restore_check_records(struct restore *restore, const struct restore_
     return true;
 }
 
+/* The header isn't enough: a base that was also written for a replica has no mark. */
+static bool restore_is_aof(const struct cli_rdb *input)
+{
+    struct bytes name = bytes_of(input->name);
+    return input->is_aof_base || glob_matches(BYTES("*.base.rdb"), name, false) ||
+           glob_matches(BYTES("*.aof"), name, false) ||
+           glob_matches(BYTES("*.aof.manifest"), name, false);
+}
+
+/* When `redis-cli --rdb -` writes to a pipe, it leaves the delimiter of the transfer at the end. */
+static bool restore_check_end(const struct cli_rdb *input, struct error *error)
+{
+    enum { DELIMITER_BYTES = 40 };
+    uint64_t rest = input->size - cli_rdb_position(input);
+    return rest == 0 || rest == DELIMITER_BYTES ||
+           error_set(error, "%s: %llu bytes follow the end of the RDB data", input->name,
+               (unsigned long long)rest);
+}
+
 static void restore_check_file(struct restore *restore, const struct restore_file *file)
 {
     struct cli_rdb input;
@@ -152,6 +171,14 @@ static void restore_check_file(struct restore *restore, const struct restore_fil
                 "made",
                 input.name);
         }
+        ok = ok && restore_check_end(&input, &error);
+    }
+    if (restore_is_aof(&input)) {
+        restore->has_aof = true;
+        ok = error_set(&error,
+            "%s: it is an append-only file or a part of one, so the writes since the last rewrite "
+            "would be missing",
+            input.name);
     }
     if (!ok)
         buffer_printf(

@@ -563,6 +563,32 @@ Test(console_backup, keys_that_cannot_be_restored_are_counted)
     node_expect(one, "x", "GET other");
 }
 
+/* One key, and no checksum. */
+#define RDB_WITH(aux, key) "REDIS0009" aux "\xfe\x00\x00\x01" key "\x01x\xff\0\0\0\0\0\0\0\0"
+#define WRITE_LITERAL(name, data) file_write(folder(name), data, sizeof(data) - 1)
+
+Test(console_backup, files_that_are_not_just_a_snapshot_are_refused)
+{
+    static const char *const names[] = { "preamble", "base", "a.1.base.rdb", "plain.aof", "two" };
+    struct node *one = node_start_owner("");
+    const char *restore = scratch_printf("-p %d --yes restore", node_port(one));
+    WRITE_LITERAL("preamble", RDB_WITH("\xfa\14aof-preamble\xc0\1", "k") "*1\r\n$4\r\nPING\r\n");
+    WRITE_LITERAL("base", RDB_WITH("\xfa\10aof-base\xc0\1", "k"));
+    WRITE_LITERAL("a.1.base.rdb", RDB_WITH("", "k"));
+    WRITE_LITERAL("plain.aof", "*1\r\n$4\r\nPING\r\n");
+    WRITE_LITERAL("two", RDB_WITH("", "k") RDB_WITH("", "l"));
+    for (int i = 0; i < 5; i++) {
+        cr_expect_eq(slotctl("%s %s", restore, folder(names[i])), 1, "%s", names[i]);
+        cr_expect(
+            slotctl_printed(i < 4 ? "--appendonly yes" : "bytes follow"), "%s", slotctl_output);
+    }
+    node_expect(one, "0", "DBSIZE");
+    cr_expect_eq(slotctl("%s %s --partial", restore, folder("base")), 0, "%s", slotctl_output);
+    WRITE_LITERAL("piped", RDB_WITH("", "l") "0123456789abcdef0123456789abcdef01234567");
+    cr_expect_eq(slotctl("%s %s", restore, folder("piped")), 0, "%s", slotctl_output);
+    node_expect(one, "2", "DBSIZE");
+}
+
 /* The files of two single servers may have slots in common without having a key in common. */
 Test(console_backup, files_with_the_same_keys_are_refused)
 {
