@@ -1,7 +1,7 @@
 /* Restores that were interrupted. Without --replace, existing keys are the restore's own, and it is
  * enough to write the others. With --replace, the operation's file records for how many keys that
  * holds: clients may have changed them since. Keys are counted in the order in which they are read,
- * which is always the same.
+ * which is always the same. In both cases, a checksum shows whether the files are still the same.
  *
  * A key that is missing is always written: one that a client has deleted can't be told from one
  * that the cluster has lost. */
@@ -76,11 +76,15 @@ int restore_continue(struct restore *restore)
         const json_t *note = json_object_get(entries.items[i].state, "note");
         if (!restore_is_entry(restore, &entries.items[i], line.data))
             continue;
-        if (!restore->replace) {
+        if ((uint64_t)json_integer_value(json_object_get(note, "files")) != restore->checksum) {
+            if (note != NULL && cli->file != NULL)
+                code = cli_fail(cli, CLI_PROBLEM,
+                    "the files have changed since the restore was interrupted, so it can't be "
+                    "continued");
+        } else if (!restore->replace) {
             cli_print(cli, "continuing an interrupted restore: %s\n", restore_missing_rule);
             restore->missing = true;
-        } else if ((uint64_t)json_integer_value(json_object_get(note, "files")) ==
-                   restore->checksum) {
+        } else {
             restore->written = json_integer_value(json_object_get(note, "written"));
             restore->begun = json_integer_value(json_object_get(note, "begun"));
             restore->begun_at = json_integer_value(json_object_get(note, "time"));
@@ -88,10 +92,6 @@ int restore_continue(struct restore *restore)
                 "continuing an interrupted restore: %s. Keys that were already restored aren't "
                 "overwritten again; to start over, run \"slotctl resume %u --forget\" first\n",
                 restore_missing_rule, entries.items[i].number);
-        } else if (note != NULL && cli->file != NULL) {
-            code = cli_fail(cli, CLI_PROBLEM,
-                "the files have changed since the restore was interrupted, so it can't be "
-                "continued");
         }
     }
     operation_file_free_all(&entries);
@@ -109,11 +109,11 @@ static void restore_note(struct restore *restore, int64_t written, int64_t begun
 void restore_note_progress(struct restore *restore, struct cli_keys *keys)
 {
     int64_t at = restore->position;
-    if (!restore->replace || keys->only != NULL || at % GROUP != 0)
+    if (keys->only != NULL || at % GROUP != 0)
         return;
-    if (at == 0 && restore->begun > 0) /* this run may have a file of its own */
+    if (at == 0 && (restore->begun > 0 || !restore->replace)) /* the file may be a new one */
         restore_note(restore, restore->written, restore->begun, restore->begun_at);
-    else if (at >= restore->begun && cli_keys_finish(keys))
+    else if (restore->replace && at >= restore->begun && cli_keys_finish(keys))
         restore_note(restore, at, at + GROUP, client_wall_clock());
 }
 

@@ -589,6 +589,21 @@ Test(console_backup, files_that_are_not_just_a_snapshot_are_refused)
     node_expect(one, "2", "DBSIZE");
 }
 
+Test(console_backup, only_a_restore_of_the_same_file_is_continued)
+{
+    struct node *one = node_start_owner("maxmemory 1\n");
+    const char *restore = scratch_printf("-p %d --yes restore %s", node_port(one), folder("f"));
+    WRITE_LITERAL("f", RDB_WITH("", "k"));
+    cr_expect_eq(slotctl("%s --accept-loss", restore), 1, "%s", slotctl_output);
+    node_expect(one, "OK", "CONFIG SET maxmemory 0");
+    node_expect(one, "OK", "SET k 1");
+    node_expect(one, "OK", "SET l 1");
+    cr_expect_eq(slotctl("%s --dry-run", restore), 0, "%s", slotctl_output);
+    WRITE_LITERAL("f", RDB_WITH("", "l"));
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("continuing"), "%s", slotctl_output);
+}
+
 /* The files of two single servers may have slots in common without having a key in common. */
 Test(console_backup, files_with_the_same_keys_are_refused)
 {
