@@ -17,6 +17,7 @@
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
+#include "console/model/spare.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
@@ -165,6 +166,19 @@ static int rolling_check_json(
             cli_print(cli, "note: %s\n", risk.text);
     }
     return CLI_DONE;
+}
+
+/* A primary is a replica by the time it is restarted, so its shard lacks one in either case. */
+static void rolling_note_needed_replicas(struct cli *cli, const struct cli_nodes *nodes)
+{
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        struct finding_text need = spare_describe_need(cli->model, i);
+        if (need.text[0] != '\0' &&
+            (rolling_includes(nodes, &node->id) || rolling_includes(nodes, &node->primary)))
+            cli_print(
+                cli, "note: each restart takes a replica away from its shard; %s\n", need.text);
+    }
 }
 
 /* The node has been announced before. A failover that has ended by now shows in the poll of
@@ -456,6 +470,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE)
         code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {
+        rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(arguments, &nodes.items[i]);

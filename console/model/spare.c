@@ -1,5 +1,6 @@
 #include "console/model/spare.h"
 
+#include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/replica_json.h"
 #include <string.h>
@@ -37,6 +38,30 @@ static const struct model_node *spare_primary(const struct model *model, int sha
                : NULL;
 }
 
+/* A primary counts good replicas only if it requires some. If the directive can't be read, it may
+ * require all of them. */
+static bool spare_is_needed(const struct model *model, const struct model_node *node)
+{
+    const struct model_node *primary = spare_primary(model, node->shard);
+    if (primary == NULL || primary->figures_at == 0 || primary->slot_count == 0 ||
+        !spare_works(node))
+        return false;
+    int64_t good = primary->figures.good_replicas;
+    return good > 0 && good <= setting_number(&primary->settings, SETTING_MIN_REPLICAS, good);
+}
+
+struct finding_text spare_describe_need(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    struct finding_text text = { "" };
+    if (spare_is_needed(model, node))
+        text_print(text.text, sizeof text.text,
+            "without %s, %s may refuse writes because of min-replicas-to-write",
+            finding_node_name(model, replica).text,
+            finding_node_name(model, model->shards[node->shard].primary).text);
+    return text;
+}
+
 static bool spare_shares_host(const struct model_node *one, const struct model_node *other)
 {
     return strcmp(one->address.ip, other->address.ip) == 0;
@@ -69,7 +94,7 @@ int spare_find_replica(const struct model *model, int shard)
     for (int i = 0; primary != NULL && i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (!spare_works(node) || node->shard < 0 || node->shard == shard ||
-            !spare_can_follow(model, node, primary))
+            spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
         unsigned others = spare_count_others(model, node);
         unsigned rank = others * 2 + !spare_shares_host(node, primary) * 2 * MODEL_REPLICAS_MAX;
@@ -100,7 +125,7 @@ bool spare_find_swap(const struct model *model, int shard, int *own, int *other)
         const struct model_node *its = node->shard >= 0 ? spare_primary(model, node->shard) : NULL;
         if (its == NULL || node->shard == shard || !spare_works(node) ||
             spare_shares_host(node, primary) || spare_shares_host(its, primary) ||
-            !spare_can_follow(model, node, primary))
+            spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
         *own = spare_find_reader(model, shard, its);
         if (*own != MODEL_NOBODY)

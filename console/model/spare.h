@@ -2,8 +2,12 @@
 #ifndef CONSOLE_MODEL_SPARE_H
 #define CONSOLE_MODEL_SPARE_H
 
+#include "console/model/finding.h"
 #include "console/model/model.h"
 
+/* A warning if the node is a replica that its primary needs in order to accept writes; otherwise
+ * empty. Such a replica is never spare. */
+struct finding_text spare_describe_need(const struct model *model, int replica);
 /* The replica that should move to this shard, because its own shard has others; if possible one
  * that isn't on the host of the shard's primary. MODEL_NOBODY: there is none. */
 int spare_find_replica(const struct model *model, int shard);

@@ -11,6 +11,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
+#include "console/model/spare.h"
 #include "console/operation/plan_method.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -90,6 +91,13 @@ void plan_note(struct plan *plan, const char *format, ...)
         plan->notes[len] = '\n';
         plan->notes[len + 1] = '\0';
     }
+}
+
+void plan_note_needed_replica(struct plan *plan, const struct model *model, int index)
+{
+    struct finding_text need = spare_describe_need(model, index);
+    if (need.text[0] != '\0')
+        plan_note(plan, "%s", need.text);
 }
 
 /* --- empty nodes --- */

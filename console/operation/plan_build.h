@@ -41,6 +41,8 @@ void plan_note_memory(struct plan *plan, const struct model *model);
 
 /* Adds a line to the notes. What doesn't fit is truncated. */
 void plan_note(struct plan *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* For a node of the model that the plan takes away: notes if its primary then refuses writes. */
+void plan_note_needed_replica(struct plan *plan, const struct model *model, int index);
 /* Adds a short sentence to the losses, unless it is there already. */
 void plan_add_loss(struct plan *plan, const char *sentence);
 

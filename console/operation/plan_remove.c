@@ -100,6 +100,7 @@ bool plan_remove(
         plan_free(plan);
         return error_set(error, "no other node is reachable, so none can forget it");
     }
+    plan_note_needed_replica(plan, model, node);
     bool stays_known = false;
     for (size_t i = 0; i < model->node_count; i++) {
         if ((int)i != node && model_node_is_lost(model->nodes[i])) {

@@ -78,6 +78,7 @@ bool plan_repair_copy(const struct repair *repair)
     plan_add_step(plan, PLAN_SYNC, node, peer);
     plan_note(plan, "until the data is copied, %s can't take over",
         finding_node_name(model, replica).text);
+    plan_note_needed_replica(plan, model, replica);
     return true;
 }
 

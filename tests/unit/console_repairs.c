@@ -57,6 +57,30 @@ Test(console_repairs, who_cannot_save_can_be_replaced)
     cr_expect_not_null(strstr(failed->advice, "; until then, 7005 can"), "%s", failed->advice);
 }
 
+static void set_directive(int port, const char *name, const char *value)
+{
+    setting_keep(
+        &model->nodes[fake_cluster_find(model, port)]->settings, bytes_of(name), bytes_of(value));
+}
+
+/* 7001 has two replicas, 7002 none. */
+Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+    model->nodes[fake_cluster_find(model, 7001)]->figures.good_replicas = 2;
+    cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY, "the directive can't be read");
+    set_directive(7001, "min-replicas-to-write", "1");
+    cr_expect_neq(spare_find_replica(model, shard), MODEL_NOBODY);
+    set_directive(7001, "min-replicas-to-write", "2");
+    cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY);
+    cr_assert(plan_remove(model, fake_cluster_find(model, 7004), false, &plan, &error));
+    expect_plan_text_with(&plan, "min-replicas-to-write");
+    plan_free(&plan);
+}
+
 /* 7001 has two replicas, 7002 none. */
 Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
 {
@@ -77,6 +101,8 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7004 can't follow 7002");
     strcpy(primary->figures.version, "redis 7.0.15");
     cr_expect(spare_find_swap(model, shard, &own, &swapped));
+    primary->figures.good_replicas = 1;
+    cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7002 would refuse writes");
 }
 
 /* Another user may be removing it right now. */
