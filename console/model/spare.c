@@ -12,8 +12,28 @@ static bool spare_works(const struct model_node *node)
            (node->figures_at == 0 || node->figures.link_up);
 }
 
+static bool spare_agree(
+    const struct model_node *one, const struct model_node *other, enum setting setting)
+{
+    return strcmp(one->settings.values[setting], other->settings.values[setting]) == 0;
+}
+
+/* Whether the node logs in as the replicas of this primary do. If none works, the primary's own
+ * directives stand in for theirs, though it needs no masterauth as long as it is a primary. */
+static bool spare_has_login(
+    const struct model *model, const struct model_node *node, const struct model_node *primary)
+{
+    const struct model_node *example = primary;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->shard == primary->shard && spare_works(model->nodes[i]))
+            example = model->nodes[i];
+    return spare_agree(node, example, SETTING_PRIMARY_USER) &&
+           (spare_agree(node, example, SETTING_PRIMARY_PASSWORD) ||
+               example->settings.values[SETTING_PRIMARY_PASSWORD][0] == '\0');
+}
+
 /* Whether the replica could copy the data of this primary: it can read that version's format, and
- * the password is the same as its current primary's. Otherwise, moving it would leave both shards
+ * the same login works there as at its current primary. Otherwise, moving it would leave both shards
  * without a replica. One that has the only copy of JSON documents must stay where it is. */
 static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
@@ -25,8 +45,8 @@ static bool spare_can_follow(
         return false; /* it would appear to have the only copy of documents */
     return model_node_reads(node, primary) && !capacity_loses_keys(node, primary) &&
            present != MODEL_NOBODY &&
-           strcmp(model->nodes[present]->settings.values[SETTING_PASSWORD],
-               primary->settings.values[SETTING_PASSWORD]) == 0;
+           spare_agree(model->nodes[present], primary, SETTING_PASSWORD) &&
+           spare_has_login(model, node, primary);
 }
 
 /* The primary of a shard; NULL: it has none that works. */

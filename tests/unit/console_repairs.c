@@ -81,6 +81,22 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, a_replica_is_moved_only_to_a_shard_with_the_same_login)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+    for (int port = 7004; port <= 7005; port++) {
+        set_directive(port, "masteruser", "a");
+        set_directive(port, "masterauth", "secret");
+    }
+    cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY);
+    set_directive(7002, "masteruser", "a");
+    set_directive(7002, "masterauth", "other");
+    cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY);
+    set_directive(7002, "masterauth", "secret");
+    cr_expect_neq(spare_find_replica(model, shard), MODEL_NOBODY);
+}
+
 /* 7001 has two replicas, 7002 none. */
 Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
 {
