@@ -95,6 +95,7 @@ static const char *const info_texts[] = {
     "paused_actions",
     "instantaneous_ops_per_sec",
     "run_id",
+    "config_file",
     "master_replid",
     "master_replid2",
     "loaded_replid",
@@ -273,6 +274,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     if (reply_field(info, "master_link_failure", &value))
         text_print(figures->link_failure, sizeof figures->link_failure, "%.*s", (int)value.len,
             value.data);
+    figures->lacks_config_file = reply_field(info, "config_file", &value) && value.len == 0;
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
     figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;
     figures->json = build_read_json(info);

@@ -142,13 +142,20 @@ static void findings_find_unsaved(
             is_uncertain ? "RDB snapshots are disabled, and the append-only file may be incomplete"
             : is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
                             : "both RDB snapshots and the append-only file are disabled");
+        const char *caution = model_node_is_slotd(node)
+                                  ? ""
+                                  : "if its directory has an old append-only file, copy it first, "
+                                    "because this command deletes it: ";
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
+        else if (node->figures.lacks_config_file)
+            finding_advise(finding,
+                "it has no configuration file, so add --appendonly yes to the command that starts "
+                "it, but don't restart it yet. Then enable the directive in the running node%s%s%s "
+                "config set appendonly yes",
+                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text);
         else
-            finding_advise(finding, "%s%s config set appendonly yes --rewrite",
-                model_node_is_slotd(node) ? ""
-                                          : "if its directory has an old append-only file, copy it "
-                                            "first, because this command deletes it: ",
+            finding_advise(finding, "%s%s config set appendonly yes --rewrite", caution,
                 finding_command(model, node).text);
         if (findings_is_cache(node))
             finding->severity = FINDING_NOTE;

@@ -100,6 +100,7 @@ struct model_figures {
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     bool rewrite_failed;                   /* the last rewrite of the AOF, which is enabled */
+    bool lacks_config_file;                /* what CONFIG SET changes is lost in a restart */
     enum model_aof aof;
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys;               /* from the last RDB file or full sync that it has read */

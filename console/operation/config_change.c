@@ -65,7 +65,9 @@ static void config_change_refused(struct config_change *change, const char *why)
         break;
     case REWRITING:
         text_print(change->error, sizeof change->error,
-            "the value is set, but %s can't write it to its configuration file: %s", name, why);
+            "the value is set, but %s can't write it to its configuration file, and will lose it "
+            "in a restart: %s",
+            name, why);
         break;
     }
 }

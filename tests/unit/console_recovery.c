@@ -1298,6 +1298,11 @@ Test(console_recovery, keys_that_nobody_saves_are_a_warning)
     const struct finding *finding = fake_cluster_finding(model, "nothing-saved");
     cr_assert_not_null(finding);
     cr_expect_eq(finding->severity, FINDING_WARNING);
+    cr_expect_not_null(strstr(finding->advice, "--rewrite"), "%s", finding->advice);
+    say(7001, "config_file:\r\ndb0:keys=5,expires=0\r\n");
+    fake_cluster_update(model);
+    finding = fake_cluster_finding(model, "nothing-saved");
+    cr_expect_not_null(strstr(finding->advice, "add --appendonly yes"), "%s", finding->advice);
     setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("maxmemory-policy"),
         BYTES("allkeys-lru"));
     fake_cluster_update(model);
