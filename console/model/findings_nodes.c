@@ -6,6 +6,7 @@
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/open_slots.h"
 #include "console/model/permission.h"
 #include "console/model/recovery_text.h"
 #include <stdio.h>
@@ -47,6 +48,26 @@ static void findings_advise_removal(
         command.text, finding->name, command.text, finding->name);
 }
 
+/* If the node is a primary that was receiving slots, its replica may have the only copy of their
+ * keys. Without slots, it gets no election. Returns whether that is the case. */
+static bool findings_advise_on_target(struct finding *finding, const struct model *model, int index)
+{
+    bool is_target = false;
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        is_target |= open_slots_named_target(&model->slots[s]) == index;
+    if (!is_target || model->nodes[index]->replica)
+        return false;
+    struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
+    if (recovery.replica == MODEL_NOBODY)
+        return false;
+    char command[sizeof finding->advice];
+    text_print(command, sizeof command, "%s failover %s --takeover",
+        finding_command(model, model->nodes[recovery.replica]).text,
+        finding_node_name(model, recovery.replica).text);
+    recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
+    return true;
+}
+
 static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -59,7 +80,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
             finding, "make sure that the other nodes can connect to its cluster bus port");
     else if (node->contact == MODEL_NO_ANSWER)
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
-    else
+    else if (!findings_advise_on_target(finding, model, index))
         finding_advise(finding, "%s", recovery_advise_return(model, index).text);
 }
 
@@ -76,10 +97,10 @@ static void findings_find_down(
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
-        if (node->address.port == 0)
-            findings_advise_removal(finding, model, node);
-        else
+        if (node->address.port != 0)
             findings_advise_way_back(finding, model, i);
+        else if (!findings_advise_on_target(finding, model, i))
+            findings_advise_removal(finding, model, node);
     }
 }
 

@@ -179,9 +179,11 @@ static const struct model_node *recovery_find_diverged_primary(
         !finding_has_figures(model->nodes[index]) || node->figures.keys <= 0)
         return NULL;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
+    bool is_in_use =
+        model->nodes[index]->slot_count > 0 || model->nodes[index]->view.move_count > 0;
     bool has_diverged = !own->link_up && !node->syncs && !own->loading && !its->loading &&
-                        !its->replica && model->nodes[index]->slot_count > 0 &&
-                        strcmp(own->replid, its->replid) != 0 && !model_has_other_data(model, node);
+                        !its->replica && is_in_use && strcmp(own->replid, its->replid) != 0 &&
+                        !model_has_other_data(model, node);
     return has_diverged ? model->nodes[index] : NULL;
 }
 

@@ -85,8 +85,8 @@ bool plan_remove(
     char name[64];
     *plan = (struct plan){ .kind = PLAN_REMOVE, .seconds = -1 };
     struct guard_request request = { .action = GUARD_DISCARD, .node = node };
-    if (!guard_permits(model, &request, error) || !plan_remove_check(model, node, error) ||
-        !plan_remove_check_moves(model, node, error))
+    if (!guard_permits(model, &request, error) || !plan_remove_check_moves(model, node, error) ||
+        !plan_remove_check(model, node, error))
         return false;
     bool is_risky = !plan_remove_check_members(model, node, accepts_loss ? NULL : error);
     if (is_risky && !accepts_loss)

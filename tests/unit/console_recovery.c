@@ -1312,6 +1312,40 @@ Test(console_recovery, keys_that_nobody_saves_are_a_warning)
     cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
 }
 
+/* --- a primary that is importing its first slot --- */
+
+static void import_first_slot(void)
+{
+    teardown();
+    model = model_build_new();
+    fake_cluster_create(model, scratch_printf("[0-<-%s]", fake_cluster_id(2)),
+        scratch_printf("0-5460 10923-16383 [0->-%s]", fake_cluster_id(0)));
+}
+
+Test(console_recovery, a_lost_target_without_slots_is_not_just_started_again)
+{
+    struct plan plan;
+    struct error error;
+    import_first_slot();
+    set_saving(7001, "", "no");
+    fake_cluster_silence(model, 7001);
+    const struct finding *finding = fake_cluster_finding(model, "node-down");
+    cr_assert_not_null(finding);
+    cr_expect(strstr(finding->advice, "let 7005 take over before you start 7001 again"), "%s",
+        finding->advice);
+    cr_expect(strstr(finding->advice, "failover 7005 --takeover"), "%s", finding->advice);
+    cr_assert_not(plan_remove(model, fake_cluster_find(model, 7001), false, &plan, &error));
+    cr_expect_null(strstr(error.text, "REPLICATE"), "%s", error.text);
+}
+
+Test(console_recovery, the_replica_of_a_target_without_slots_can_be_the_last_copy)
+{
+    import_first_slot();
+    say(7001, "master_replid:new\r\nuptime_in_seconds:1\r\n");
+    set_replica(ALL, "master_link_down_since_seconds:5\r\nmaster_replid:old");
+    cr_expect(recovery_is_last_copy(model, fake_cluster_find(model, 7005)));
+}
+
 /* --- slots that a successor has missed --- */
 
 /* 7003 is down and has no replica. It has these slots for all nodes but 7002, which was promoted
