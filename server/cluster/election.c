@@ -14,7 +14,7 @@
  * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
  *
  * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
- * it has imported for its first slot.
+ * it has imported for its first slot. In no other case would it follow the winner (node_role.c).
  *
  * The election: the replica takes a new epoch and asks all nodes for their votes. With the votes of
  * a majority of the primaries it becomes a primary and owns the slots of its old primary, in that
@@ -128,7 +128,8 @@ static bool election_is_possible(const struct cluster *cluster)
     const struct cluster_node *myself = cluster->myself, *primary = myself->primary;
     return node_is_replica(myself) && primary != NULL &&
            (primary->slot_count > 0 ||
-               cluster->host.replication(cluster->host.context).primary_lost_data);
+               (cluster->slots.moves > 0 &&
+                   cluster->host.replication(cluster->host.context).primary_lost_data));
 }
 
 static bool election_is_wanted(

@@ -45,6 +45,8 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
 
 void node_role_become_replica(struct cluster *cluster, struct cluster_node *primary)
 {
+    if (node_is_primary(cluster->myself)) /* it is empty, even if it still has that shard's ID */
+        cluster->role.data = PRIMARY_DATA_OTHER;
     node_role_set_replica(cluster, primary);
     outgoing_pong_to_all(cluster); /* instead of waiting for the next pings */
     /* The answer has the ID of the shard, which the files of the first synchronization need. */
