@@ -75,7 +75,8 @@ struct cluster_replication {
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
     bool has_unique_data; /* a replica: it may have data that its primary can't store */
-    bool has_no_replica;  /* a primary: none has sent PSYNC on a connection that is still open */
+    unsigned
+        replicas; /* a primary: those that have sent PSYNC on a connection that is still open */
 };
 
 /* What a primary that this node is to follow has, as seen from here. */

@@ -8,7 +8,7 @@
  * successor tells it only when it has connected to this node again. A primary that knew no other
  * node when it started need not wait.
  *
- * After its start it waits longer while none of its replicas has asked it for a synchronization. A
+ * After its start it waits longer until its replicas have asked it for a synchronization. A
  * replica that has more data takes its place instead, and would lack the writes of that time.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
@@ -72,9 +72,11 @@ static unsigned health_count_primaries(struct cluster *cluster)
 
 bool health_awaits_replica(const struct cluster *cluster)
 {
-    return cluster->health.starting && cluster->myself->replica_count > 0 &&
-           cluster->now < cluster->health.start_delay_end + REPLICA_DELAY &&
-           cluster->host.replication(cluster->host.context).has_no_replica;
+    if (!cluster->health.starting || cluster->myself->replica_count == 0 ||
+        cluster->now >= cluster->health.start_delay_end + REPLICA_DELAY)
+        return false;
+    unsigned asked = cluster->host.replication(cluster->host.context).replicas;
+    return asked == 0 || asked < nodes_count_good_replicas(&cluster->nodes, cluster->myself);
 }
 
 static bool health_must_wait(const struct cluster *cluster)

@@ -100,7 +100,7 @@ struct cluster_replication replication_for_cluster(void)
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,
         .has_unique_data = lost_data_primary_lacks_documents(),
-        .has_no_replica = replicas_count(0).attached == 0 };
+        .replicas = (unsigned)replicas_count(0).attached };
 }
 
 int replication_stream_database(void)

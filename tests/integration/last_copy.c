@@ -170,16 +170,48 @@ Test(last_copy, primary_without_its_data_is_replaced)
     restart_empty_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
+/* Node 2 is a primary without slots, and node 3 is its replica. */
+static struct cluster *start_with_new_shard(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
+    for (int i = 0; i < 2; i++)
+        cluster_meet_node(cluster, cluster_add_node(cluster, NULL));
+    node_expect(cluster->nodes[3], "OK", "CLUSTER REPLICATE %s", node_id(cluster->nodes[2]));
+    cluster_wait_ok(cluster, 20000);
+    return cluster;
+}
+
+/* It wouldn't follow the replica, so the shard would have two primaries. */
+Test(last_copy, primary_without_slots_or_imports_is_not_replaced, CASE_TEST)
+{
+    struct cluster *cluster = start_with_new_shard();
+    struct node *primary = cluster->nodes[2], *replica = cluster->nodes[3];
+    node_expect(primary, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "the primary has restarted without writes"));
+    assert_for(1000, node_has_role(replica, "slave"));
+}
+
+/* The two have the same shard ID, but not the same data. */
+Test(last_copy, empty_primary_that_rejoins_its_former_shard_has_no_data, CASE_TEST)
+{
+    struct cluster *cluster = start_with_new_shard();
+    struct node *primary = cluster->nodes[2], *replica = cluster->nodes[3];
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+}
+
 /* A new primary has keys before it has a slot. The move continues with its replica. */
 Test(last_copy, primary_that_loses_the_keys_of_its_first_slot_is_replaced, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
-    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
-    cluster_meet_node(cluster, target);
-    struct node *replica = cluster_add_node(cluster, NULL);
-    cluster_meet_node(cluster, replica);
-    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(target));
-    cluster_wait_ok(cluster, 20000);
+    struct cluster *cluster = start_with_new_shard();
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[2],
+                *replica = cluster->nodes[3];
     node_expect(source, "OK", "SET {b}key value");
     node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
@@ -979,10 +1011,11 @@ Test(last_copy, restarted_primary_waits_for_its_replica)
     node_resume(replica);
 }
 
-/* Its slots look empty, so a tool would give them away without the keys. */
+/* Its slots may look empty, so a tool would give them away without the keys. That the other replica
+ * synchronizes proves nothing. */
 Test(last_copy, restarted_primary_changes_no_slot_while_it_waits_for_its_replica, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 1, "%s", long_timeout);
+    struct cluster *cluster = cluster_start(2, 2, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
     const char *target = node_id(cluster->nodes[1]);
     node_pause(replica);

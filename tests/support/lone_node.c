@@ -1,6 +1,7 @@
 #include "tests/support/lone_node.h"
 
 #include <criterion/criterion.h>
+#include <limits.h>
 
 static void lone_node_make_zeroes(void *context, void *out, size_t len)
 {
@@ -11,7 +12,7 @@ static void lone_node_make_zeroes(void *context, void *out, size_t len)
 static struct cluster_replication lone_node_replication(void *context)
 {
     (void)context;
-    return (struct cluster_replication){ .has_data = true };
+    return (struct cluster_replication){ .has_data = true, .replicas = UINT_MAX };
 }
 
 static size_t lone_node_count_keys(void *context, unsigned slot)

@@ -7,6 +7,7 @@
 #include "server/cluster/gossip.h"
 #include <criterion/criterion.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -508,6 +509,7 @@ static struct cluster_replication sim_replication_state(void *context)
         .age = node->heard != 0 ? node->sim->now - node->heard : -1,
         .unwritten_ms = node->disk_failed != 0 ? node->sim->now - node->disk_failed : 0,
         .behind = node->behind,
+        .replicas = UINT_MAX, /* PSYNC is not simulated */
     };
 }
 
