@@ -242,10 +242,9 @@ static int restore_report(
     cli_print(cli, "%s key%s restored (%s)", format_count(&count, keys->written),
         keys->written == 1 ? "" : "s", format_bytes(&bytes, keys->bytes));
     if (keys->existing.count > 0)
-        cli_print(cli,
-            "; %s already existed and were skipped, even if their values differ: --replace "
-            "overwrites them",
-            format_count(&count, keys->existing.count));
+        cli_print(cli, "; %s already existed and were skipped, even if their values differ%s",
+            format_count(&count, keys->existing.count),
+            restore->replace ? "" : ": --replace overwrites them");
     cli_print(cli, "\n");
     cli_set(cli, "doubtful", json_integer(restore->doubtful.count));
     if (restore->doubtful.count > 0)
