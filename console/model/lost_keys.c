@@ -131,11 +131,13 @@ static const struct model_node *lost_keys_find_last_owner(
     const struct model *model, const struct model_node *primary)
 {
     const struct model_node *owner = NULL;
-    if (primary->last_seen.slots > 0)
-        return lost_keys_has_same_slots(&primary->last_seen, primary) ? primary : NULL;
+    bool had_slots = primary->last_seen.slots > 0;
+    if (had_slots && lost_keys_has_same_slots(&primary->last_seen, primary))
+        return primary;
     for (size_t i = 0; primary->slot_count > 0 && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (lost_keys_has_same_slots(&node->last_seen, primary) &&
+            (!had_slots || node->last_seen.wall > primary->last_seen.wall) &&
             (owner == NULL || node->last_seen.wall > owner->last_seen.wall))
             owner = node;
     }
