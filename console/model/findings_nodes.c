@@ -48,17 +48,15 @@ static void findings_advise_removal(
         command.text, finding->name, command.text, finding->name);
 }
 
-/* If the node is a primary that was receiving slots, its replica may have the only copy of their
- * keys. Without slots, it gets no election. Returns whether that is the case. */
+/* A primary without slots has keys if it was receiving its first slot. Its replica may then have the
+ * only copy, and is not elected. Returns whether that is the case. */
 static bool findings_advise_on_target(struct finding *finding, const struct model *model, int index)
 {
-    bool is_target = false;
-    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
-        is_target |= open_slots_named_target(&model->slots[s]) == index;
-    if (!is_target || model->nodes[index]->replica)
+    const struct model_node *node = model->nodes[index];
+    if (node->replica || !node_id_is_set(&node->id))
         return false;
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
-    if (recovery.replica == MODEL_NOBODY)
+    if (recovery.replica == MODEL_NOBODY || model->nodes[recovery.replica]->figures.keys <= 0)
         return false;
     char command[sizeof finding->advice];
     text_print(command, sizeof command, "%s failover %s --takeover",
@@ -66,6 +64,27 @@ static bool findings_advise_on_target(struct finding *finding, const struct mode
         finding_node_name(model, recovery.replica).text);
     recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
     return true;
+}
+
+/* A Valkey node that was receiving slots when it failed can claim them with a new epoch when it
+ * returns, and with them all its former slots. Once the move has ended, only its nodes.conf shows
+ * that. As long as it is the target of an open slot, its keys are needed. */
+static void findings_advise_return(struct finding *finding, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
+    const char *version = node->figures_at != 0 ? node->figures.version : node->last_seen.version;
+    bool may_claim = entry != NULL && !node->replica && strncmp(version, "valkey ", 7) == 0;
+    for (unsigned s = 0; may_claim && model->open > 0 && s < SLOT_COUNT; s++)
+        may_claim = open_slots_named_target(&model->slots[s]) != index;
+    struct finding_text usual = recovery_advise_return(model, index);
+    if (may_claim)
+        finding_advise(finding,
+            "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
+            "Valkey can then claim these slots, and other nodes delete newer keys. Keep its files, "
+            "run %s remove %s, and add an empty node instead. Otherwise, %s",
+            finding_command(model, entry).text, finding->name, usual.text);
+    else
+        finding_advise(finding, "%s", usual.text);
 }
 
 static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
@@ -81,7 +100,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
     else if (node->contact == MODEL_NO_ANSWER)
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
     else if (!findings_advise_on_target(finding, model, index))
-        finding_advise(finding, "%s", recovery_advise_return(model, index).text);
+        findings_advise_return(finding, model, index);
 }
 
 /* Nodes that own slots are covered by the finding about unserved slots. */

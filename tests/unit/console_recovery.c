@@ -1251,6 +1251,10 @@ Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
     cr_expect_not_null(strstr(loss.text, "7001 took over without them"), "%s", loss.text);
     take_over("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:101");
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL before or after a failover");
+    take_over("run_id:b");
+    model->nodes[fake_cluster_find(model, 7001)]->last_seen =
+        (struct model_last_seen){ .wall = 1, .slots = 1 };
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "it had other slots before 7004 replaced it");
     take_over("run_id:b\r\nloading:1");
     cr_expect_eq(lost_keys_compare(model, fake_cluster_find(model, 7004), NULL, 0, &loss),
         LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
@@ -1336,6 +1340,30 @@ Test(console_recovery, a_lost_target_without_slots_is_not_just_started_again)
     cr_expect(strstr(finding->advice, "failover 7005 --takeover"), "%s", finding->advice);
     cr_assert_not(plan_remove(model, fake_cluster_find(model, 7001), false, &plan, &error));
     cr_expect_null(strstr(error.text, "REPLICATE"), "%s", error.text);
+}
+
+/* No node reports the move if its source has failed, too. */
+Test(console_recovery, the_keys_of_its_replica_show_that_a_primary_without_slots_was_a_target)
+{
+    teardown();
+    model = model_build_new();
+    fake_cluster_create(model, "", "0-5460 10923-16383");
+    fake_cluster_silence(model, 7001);
+    const char *advice = fake_cluster_finding(model, "node-down")->advice;
+    cr_expect(strstr(advice, "failover 7005 --takeover"), "%s", advice);
+}
+
+Test(console_recovery, a_replaced_valkey_primary_may_claim_slots_when_it_returns)
+{
+    for (int is_valkey = 0; is_valkey < 2; is_valkey++) {
+        teardown();
+        model = model_build_new();
+        fake_cluster_create(model, "0-5460 10923-16383", "");
+        say(7003, scratch_printf("%s\r\n", servers[1 + is_valkey]));
+        fake_cluster_silence(model, 7003);
+        const char *advice = fake_cluster_finding(model, "node-down")->advice;
+        cr_expect_eq(strstr(advice, "remove 7003") != NULL, is_valkey, "%s", advice);
+    }
 }
 
 Test(console_recovery, the_replica_of_a_target_without_slots_can_be_the_last_copy)
