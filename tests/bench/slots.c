@@ -154,10 +154,11 @@ static double take_peak_memory(struct node *node)
 static double move_atomically(struct node *source, struct node *target)
 {
     const char *jobs;
+    int64_t deadline = wait_deadline(600000);
     node_expect(
         source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 %d NODE %s", SLOTS - 1, node_id(target));
     while (!strstr(jobs = node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "state, success")) {
-        cr_assert_null(strstr(jobs, "state, failed"), "%s", jobs);
+        cr_assert(!strstr(jobs, "state, failed") && now_ms() < deadline, "%s", jobs);
         usleep(2000);
     }
     return atof(strstr(jobs, "cow_size, ") + strlen("cow_size, "));
