@@ -14,6 +14,7 @@
 enum {
     TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data, at least */
     JUST_NOW_MS = 2000,
+    BUS_NEWS_MS = 1000,       /* by then, a restarted primary has announced its slots */
     WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
 };
 
@@ -84,6 +85,24 @@ static void primary_check_log_doubt(enum lost_data lost, int64_t left_ms, const 
         (int)(left_ms / 1000), stands ? " and tries to take over" : "", why->text, advice);
 }
 
+/* Whether the shard has anything to take over: slots, or keys that MIGRATE has moved here for its
+ * first slot. If it has not, this node must not remain a candidate, because it would be elected as
+ * soon as the primary begins an import, and without the imported keys. */
+static bool primary_check_is_replaceable(const struct primary_link *link)
+{
+    const struct store *store = link->stream.applier.executor->store;
+    const struct cluster_view *view = current_view_hold();
+    uint16_t primary = view->nodes[view->myself].primary;
+    bool has_slots = primary == CLUSTER_NO_NODE || view->nodes[primary].slot_count > 0;
+    bool imports = view->importing_from[0] != CLUSTER_NO_NODE ||
+                   cluster_view_next_change(view->importing_from, 0) < SLOT_COUNT;
+    current_view_release(view);
+    bool has_keys = false;
+    for (unsigned database = 0; database < store_databases(store); database++)
+        has_keys |= store_visible_key_count(store, database) > 0;
+    return has_slots || (imports && has_keys);
+}
+
 /* The primary lacks data, and `why` says so. is_new: this process was not known to. Returns whether
  * synchronization still has to wait. */
 static bool primary_check_hold_back(
@@ -93,6 +112,10 @@ static bool primary_check_hold_back(
     if (link->doubted_ms == 0 || is_new) {
         link->doubted_ms = now;
         link->doubt = LOST_DATA_NONE;
+    }
+    if (!primary_check_is_replaceable(link)) {
+        primary_link_set_lost_data(link->target.generation, false);
+        return now - link->doubted_ms < BUS_NEWS_MS;
     }
     bool waits = !primary_check_has_waited(link, now);
     if (waits && lost != link->doubt)

@@ -181,7 +181,8 @@ static struct cluster *start_with_new_shard(void)
     return cluster;
 }
 
-/* It wouldn't follow the replica, so the shard would have two primaries. */
+/* It wouldn't follow the replica, so the shard would have two primaries. Nor may the replica wait
+ * for an import to begin: it would then be elected without the imported keys. */
 Test(last_copy, primary_without_slots_or_imports_is_not_replaced, CASE_TEST)
 {
     struct cluster *cluster = start_with_new_shard();
@@ -191,8 +192,10 @@ Test(last_copy, primary_without_slots_or_imports_is_not_replaced, CASE_TEST)
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, node_log_has(replica, "the primary has restarted without writes"));
-    assert_for(1000, node_has_role(replica, "slave"));
+    node_expect(primary, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(cluster->nodes[0]));
+    wait_until(20000, node_log_has(replica, "dump.rdb.replaced-"));
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect(node_has_role(primary, "master"));
 }
 
 /* The two have the same shard ID, but not the same data. */
