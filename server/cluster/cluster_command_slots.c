@@ -124,7 +124,8 @@ static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node 
     struct cluster_node *myself = cluster->myself;
     if (myself->slot_count == 0 && !cluster->config.allow_replica_migration)
         node_role_log_empty(cluster, node);
-    if (myself->slot_count > 0 || !cluster->config.allow_replica_migration) {
+    if (myself->slot_count > 0 || !cluster->config.allow_replica_migration ||
+        !ownership_may_leave_shard(cluster)) {
         outgoing_pong_to_all_soon(cluster);
         return;
     }

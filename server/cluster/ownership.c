@@ -27,7 +27,7 @@
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
- *     successor, a node without keys follows the new owner. */
+ *     successor, a node without keys or open imports follows the new owner. */
 #include "server/cluster/ownership.h"
 
 #include "server/cluster/cluster_state.h"
@@ -212,6 +212,11 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     cluster_changed_saved(cluster);
 }
 
+bool ownership_may_leave_shard(const struct cluster *cluster)
+{
+    return cluster->slots.moves == 0 && cluster->host.count_all_keys(cluster->host.context) == 0;
+}
+
 /* The claimer has taken the last slot of this node's shard. Returns the node to follow, or NULL. */
 static struct cluster_node *ownership_choose_primary(
     struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
@@ -219,7 +224,7 @@ static struct cluster_node *ownership_choose_primary(
     struct cluster_node *successor = node_role_find_successor(cluster);
     if (successor != NULL || claimer->succeeds)
         return successor;
-    if (cluster->host.count_all_keys(cluster->host.context) > 0)
+    if (!ownership_may_leave_shard(cluster))
         return NULL;
     /* A failover takes all slots at once, and the claimer has no others. Then the replicas have to
      * follow it, even if they must not migrate to other shards. */

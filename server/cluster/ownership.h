@@ -87,6 +87,10 @@ void ownership_verify_keys(struct cluster *cluster);
  * importing afterwards only if it has keys. A slot without keys is no longer a leftover. */
 void ownership_tick(struct cluster *cluster);
 
+/* Whether this node, whose shard has no slots left, can become a replica in another shard without
+ * losing keys: it has none, and none are on their way to it. */
+bool ownership_may_leave_shard(const struct cluster *cluster);
+
 /* Whether this node may take a slot that it imports now. */
 bool ownership_may_end_import(const struct cluster *cluster);
 /* Takes the slot, with a new config epoch so that all nodes accept that. */

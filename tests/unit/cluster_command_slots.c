@@ -98,6 +98,29 @@ Test(cluster_command_slots, a_primary_without_slots_becomes_a_replica_of_the_new
     sim_free(sim);
 }
 
+/* As a replica, it would lose the keys that it has imported, or those that are on their way. */
+Test(cluster_command_slots, a_shard_that_is_importing_stays_after_giving_away_its_last_slot)
+{
+    for (unsigned variant = 0; variant < 4; variant++) {
+        struct sim *sim = sim_create_formed(4, 3, 13);
+        struct error error = { "" };
+        struct cluster_range rest = { 1, SLOT_COUNT / 3 - 1 };
+        cr_assert(cluster_del_slots(sim_cluster(sim, 0), &rest, 1, sim_now(sim), &error));
+        cr_assert(sim_set_slot(sim, 0, SLOT_COUNT - 1, CLUSTER_SETSLOT_IMPORTING, 2, &error));
+        sim_set_keys(sim, 0, SLOT_COUNT - 1, variant & 1);
+        cr_assert(sim_set_slot(sim, 1, 0, CLUSTER_SETSLOT_IMPORTING, 0, &error));
+        sim_run(sim, 100);
+        if (variant & 2)
+            cr_assert(sim_set_slot(sim, 0, 0, CLUSTER_SETSLOT_NODE, 1, &error), "%s", error.text);
+        cr_assert(sim_set_slot(sim, 1, 0, CLUSTER_SETSLOT_NODE, 1, &error));
+        sim_run(sim, 1000);
+        cr_expect(node_is_primary(sim_cluster(sim, 0)->myself), "variant %u", variant);
+        cr_expect_eq(sim_cluster(sim, 3)->myself->primary, sim_node_seen_by(sim, 3, 0),
+            "variant %u", variant);
+        sim_free(sim);
+    }
+}
+
 /* It learns of its successor from the successor's own messages, or from an UPDATE of another node,
  * whichever comes first. */
 Test(cluster_command_slots, a_primary_that_was_replaced_while_away_becomes_a_replica)
