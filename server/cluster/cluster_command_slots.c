@@ -27,6 +27,8 @@ bool cluster_add_slots(struct cluster *cluster, const struct cluster_range *rang
     int64_t now, struct error *error)
 {
     cluster_begin_input(cluster, now);
+    if (cluster->manual_failover.replica != NULL)
+        return error_set(error, "ERR Can't add slots while a replica is taking over");
     if (!cluster_check_ranges(cluster, ranges, count, true, error))
         return false;
     for (size_t i = 0; i < count; i++)
@@ -197,6 +199,8 @@ bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setsl
     if (!cluster_may_set_slot(cluster, error))
         return false;
     if (health_awaits_replica(cluster)) /* its slots may only seem to be empty */
+        return error_set(error, "%s", "");
+    if (cluster->manual_failover.replica != NULL) /* that replica could miss the change */
         return error_set(error, "%s", "");
     if (!cluster_setslot_actions[action](&set))
         return false;

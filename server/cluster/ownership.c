@@ -256,10 +256,12 @@ void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsig
 }
 
 /* A new epoch counts for all slots of this node. Without a lease it may have been replaced, or have
- * restarted without its data, and would win them back from the replica that has the keys. */
+ * restarted without its data, and would win them back from the replica that has the keys. In a
+ * manual failover, the replica would be elected without the new slot. */
 bool ownership_may_end_import(const struct cluster *cluster)
 {
-    return lease_is_held(cluster) || cluster->myself->replica_count == 0;
+    return cluster->manual_failover.replica == NULL &&
+           (lease_is_held(cluster) || cluster->myself->replica_count == 0);
 }
 
 void ownership_end_import(struct cluster *cluster, unsigned slot)

@@ -598,6 +598,26 @@ Test(cluster_state, a_manual_failover_loses_and_refuses_no_write)
     }
 }
 
+/* The replica would be elected without the new slot, and the shard would have two primaries. */
+Test(cluster_state, a_primary_takes_no_slot_during_a_manual_failover)
+{
+    enum { SLOT = SLOT_COUNT - 1, UNOWNED = SLOT - 1 };
+    struct sim *sim = sim_create_formed(6, 3, 18);
+    struct cluster *primary = sim_cluster(sim, 0);
+    struct cluster_range range = { UNOWNED, UNOWNED };
+    struct error error = { "" };
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, &error));
+    fail_over(sim, 3, CLUSTER_FAILOVER_PLAIN);
+    for (unsigned i = 0; i < 1000 && !sim_writes_are_paused(sim, 0); i++)
+        sim_run(sim, 1);
+    cr_expect_not(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, &error));
+    cr_expect_str_empty(error.text, "the command waits");
+    cr_assert(cluster_del_slots(primary, &range, 1, sim_now(sim), &error));
+    cr_expect_not(cluster_add_slots(primary, &range, 1, sim_now(sim), &error));
+    cr_assert(sim_run_until(sim, old_primary_follows, NULL, 1000));
+    sim_free(sim);
+}
+
 /* The old primary takes over again before it has told the others that it is a replica now. */
 Test(cluster_state, a_manual_failover_can_follow_another_at_once)
 {
