@@ -35,7 +35,7 @@ static bool cluster_hooks_is_replica(void)
 
 static bool cluster_hooks_pause(int64_t until_ms)
 {
-    return pause_try_begin(PAUSE_FAILOVER, true, until_ms);
+    return pause_try_begin(PAUSE_FAILOVER, true, until_ms) && !migrating_keys_are_in_transit();
 }
 
 static void cluster_hooks_unpause(void)

@@ -335,9 +335,9 @@ static void migration_go_on_later(void *arg);
  * key ends as soon as its own slot is free, because a script that holds the slot of another key may
  * be waiting for it. Between two pieces, requests that wait for the slots can run.
  *
- * While writes are paused, the keys stay marked and this is tried again later: a manual failover
- * relies on a journal that does not grow. The same goes for a primary without a lease, which may
- * have been replaced by a node that still has the keys. */
+ * While writes are paused, the keys stay marked and this is tried again later. The same goes for a
+ * primary without a lease, which may have been replaced by a node that still has the keys. A
+ * failover waits for the end of the piece instead, and the next piece waits for the failover. */
 static void migration_go_on(void *arg)
 {
     struct migration *migration = arg;
@@ -352,6 +352,7 @@ static void migration_go_on(void *arg)
     write_lease_check(executor->now);
     bool deletes = migration_has_accepted(migration);
     bool is_paused = (deletes && pause_stops_begun_writes()) ||
+                     (name_count > 0 && pause_is_for(PAUSE_FAILOVER)) ||
                      ((deletes || name_count > 0) && condition_all() & CONDITION_NO_LEASE);
     bool has_changed =
         !is_paused && migration_try_change_piece(migration, name_count, &was_awaited);

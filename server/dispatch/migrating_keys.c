@@ -19,6 +19,7 @@ enum { BUCKETS = 4096 };
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct migrating_key *buckets[BUCKETS];
 atomic_size_t migrating_keys_count; /* decremented under the mutex */
+static atomic_size_t in_transit;    /* the same without frozen slots */
 
 /* Whether a request waits until there are none. Only set while there are some, so that the last one
  * ends it. Written under the mutex. */
@@ -39,6 +40,11 @@ bool migrating_keys_await_end_of_all(void)
     atomic_store(&all_awaited, any);
     pthread_mutex_unlock(&mutex);
     return any;
+}
+
+bool migrating_keys_are_in_transit(void)
+{
+    return atomic_load(&in_transit) > 0;
 }
 
 bool migrating_keys_are_awaited(const struct slot *slot)
@@ -115,6 +121,7 @@ void migrating_keys_begin(struct slot *slot, uint64_t hash, struct bytes key)
     buckets[hash % BUCKETS] = item;
     pthread_mutex_unlock(&mutex);
     atomic_fetch_add(&migrating_keys_count, 1);
+    atomic_fetch_add(&in_transit, 1);
     slot->migrating_keys++;
 }
 
@@ -132,6 +139,7 @@ bool migrating_keys_end(struct slot *slot, uint64_t hash, struct bytes key)
     if (!item)
         return false;
     free(item);
+    atomic_fetch_sub(&in_transit, 1);
     if (--slot->migrating_keys == 0 && slot->migration_awaited) {
         slot->migration_awaited = false;
         was_awaited = true;

@@ -18,6 +18,10 @@ static inline bool migrating_keys_any(void)
     return atomic_load_explicit(&migrating_keys_count, memory_order_relaxed) > 0;
 }
 
+/* Whether a MIGRATE may still delete keys that it has sent. A failover waits for that after it has
+ * paused writes, or the keys would remain on both sides. Any thread. */
+bool migrating_keys_are_in_transit(void);
+
 /* Whether the key is being migrated. Its slot is locked; hash: its store_hash. */
 bool migrating_keys_include(const struct slot *slot, uint64_t hash, struct bytes key);
 

@@ -1,6 +1,6 @@
 /* The steps of a failover, done by worker 0, ten times per second:
  *
- *   1. Writes of clients are paused.
+ *   1. Writes of clients are paused, and MIGRATE deletes the keys that it has sent.
  *   2. The target, or the first of all replicas, acknowledges the last offset.
  *   3. This node becomes its replica, with a PSYNC that asks it to become the primary.
  *
@@ -11,6 +11,7 @@
 #include "common/number.h"
 #include "server/config/config.h"
 #include "server/dispatch/dispatch.h"
+#include "server/dispatch/migrating_keys.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
 #include "server/request/condition.h"
@@ -129,7 +130,8 @@ static void failover_cancel(const char *why)
 
 static void failover_pause_writes(void)
 {
-    bool paused = pause_try_begin(PAUSE_FAILOVER, true, INT64_MAX);
+    bool paused =
+        pause_try_begin(PAUSE_FAILOVER, true, INT64_MAX) && !migrating_keys_are_in_transit();
     if (paused)
         replicas_request_acks(true);
     if (paused ? !failover_change_state(ASKED, WAITING) : failover_get_state() != ASKED)

@@ -99,7 +99,8 @@ bool pause_stops_begun_writes(void)
         return false;
     pthread_mutex_lock(&pause_mutex);
     for (int i = 0; i < PAUSE_PURPOSES; i++)
-        stops = stops || (pauses[i].until_ms && (i != PAUSE_SHUTDOWN || pauses[i].is_final));
+        stops = stops || (pauses[i].until_ms && i != PAUSE_FAILOVER &&
+                             (i != PAUSE_SHUTDOWN || pauses[i].is_final));
     pthread_mutex_unlock(&pause_mutex);
     return stops;
 }

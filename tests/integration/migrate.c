@@ -1,5 +1,6 @@
 /* MIGRATE between two nodes, and what other clients can do with the keys in the meantime. */
 #include "common/resp.h"
+#include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
@@ -160,6 +161,34 @@ Test(migrate, keeps_the_keys_only_if_the_role_has_changed)
     expect_reply_after(node, "REPLICAOF 127.0.0.1 1\r\nREPLICAOF NO ONE\r\n", 2,
         "-ERR this node's role changed during the migration: the keys may be on both nodes\r\n",
         "1");
+}
+
+/* Otherwise the key would remain on both sides, and come back after a client has deleted it. */
+static void fail_over_while_migrating(struct node *primary, struct node *replica, bool in_cluster)
+{
+    node_expect(primary, "OK", "SET {b}key value");
+    wait_until(20000, node_in_sync(replica, primary));
+    struct migration migration = migration_begin(primary, "{b}key", 60000);
+    node_expect(in_cluster ? replica : primary, "OK", in_cluster ? "CLUSTER FAILOVER" : "FAILOVER");
+    wait_until(20000, node_info_is(primary, "paused_reason", "failover_in_progress") ||
+                          node_has_role(replica, "master"));
+    assert_for(300, node_has_role(replica, "slave"));
+    /* In a cluster, the source also asks for the target's replicas. */
+    const char *replies = in_cluster ? "+OK\r\n+OK\r\n-ERR\r\n" : "+OK\r\n+OK\r\n";
+    cr_assert_gt(send(migration.target, replies, strlen(replies), 0), 0);
+    raw_expect_next(migration.client, "+OK\r\n");
+    wait_until(20000, node_has_role(replica, "master"));
+    node_expect(replica, "0", "DBSIZE");
+    migration_end(&migration);
+}
+
+Test(migrate, a_manual_failover_waits_for_the_keys_in_transit)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    fail_over_while_migrating(cluster->nodes[0], cluster->nodes[1], true);
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    fail_over_while_migrating(
+        primary, node_start("replicaof 127.0.0.1 %d\n", node_port(primary)), false);
 }
 
 /* The end of MIGRATE is no client's write, so the waiter is admitted by itself. */
