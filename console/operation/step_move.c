@@ -3,7 +3,7 @@
  * its clients meanwhile. Where the nodes can, step_move_atomic.c moves the slots instead.
  *
  * When the operation is cancelled or a slot fails, no new slot is begun. Slots that are moving are
- * finished, or rolled back where none of their keys has moved yet. Then the step ends, so its
+ * finished, or rolled back if the source isn't migrating them yet. Then the step ends, so its
  * report is final. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"

@@ -19,7 +19,7 @@ struct moving_slot {
     bool busy; /* false: the entry is free */
     unsigned number;
     char text[MOVE_SLOT_DIGITS]; /* the number for commands */
-    bool opened;                 /* the target says importing */
+    bool opened;                 /* the source may be sending clients to the target */
     bool target_owns;            /* an earlier run made the target the owner already */
     bool source_imports;         /* the source isn't the owner, but has keys */
     unsigned keys_moved;

@@ -7,10 +7,11 @@
  * slotctl is seen by the names of its connections (step_move_others.c). Each sets its names before
  * it checks, so at least one of any two sees the other. That one clears its names and retries after
  * a random delay. Other programs are seen by the slots that they have open. They make no such
- * check. So the check is repeated when the first slot is open: then other tools refuse to begin, or
- * are seen. From then on it is repeated before a slot gets its new owner, if the last one is older
- * than FRESH_MS. A tool that moves one slot after the other has none open in between; then its last
- * command shows it.
+ * check. So the check is repeated when the target is importing the first slot: then other tools
+ * refuse to begin, or are seen, and the slot can still be closed. It is repeated again when the
+ * source is migrating that slot, and from then on before a slot is opened or gets its new owner, if
+ * the last one is older than FRESH_MS. A tool that moves one slot after the other has none open in
+ * between; then its last command shows it.
  *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
  * for any other slotctl that moves slots of its nodes.
@@ -101,7 +102,8 @@ static void step_crossing_is_clear(struct operation *operation)
     crossing->since = crossing->changed_at = 0;
     if (any_open) {
         crossing->clear_at = crossing->asked_at;
-        crossing->begun = true;
+        for (size_t i = 0; i < MOVE_SLOTS; i++)
+            crossing->begun |= operation->move->slots[i].busy && operation->move->slots[i].opened;
         step_crossing_go_on(operation);
     }
     if (first) {
@@ -152,32 +154,18 @@ static void step_crossing_on_target_closed(
     step_crossing_rest(operation);
 }
 
-static void step_crossing_on_source_closed(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SETSLOT"), bytes_of(slot->text),
-        BYTES("STABLE") };
-    if (reply_is_ok(reply))
-        step_move_slot_ask(slot, operation->move->target, step_crossing_on_target_closed, argv, 4);
-    else
-        step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
-}
-
-/* Closes the first slot, of which no key has moved. False: an earlier run had opened it, or it has
- * gone further. */
+/* Closes the first slot at the target. False: the source may already be sending clients there. */
 static bool step_crossing_close_slot(struct operation *operation)
 {
     struct step_move *move = operation->move;
     for (size_t i = 0; i < MOVE_SLOTS; i++) {
         struct moving_slot *slot = &move->slots[i];
-        if (slot->on_clear == NULL || slot->target_owns || slot->keys_moved > 0 ||
-            move->crossing.begun || step_current(operation)->resumed)
+        if (slot->on_clear == NULL || slot->opened || move->crossing.begun)
             continue;
         struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SETSLOT"), bytes_of(slot->text),
             BYTES("STABLE") };
         slot->on_clear = NULL;
-        step_move_slot_ask(slot, move->source, step_crossing_on_source_closed, argv, 4);
+        step_move_slot_ask(slot, move->target, step_crossing_on_target_closed, argv, 4);
         return true;
     }
     return false;
@@ -270,6 +258,51 @@ static bool step_crossing_is_tool(const struct other *other, enum crossing_end e
                bytes_is(other->command, "restore-asking"));
 }
 
+/* Whether the plan moves the slot. If so, no other program does. */
+static bool step_crossing_is_planned(const struct plan *plan, unsigned slot)
+{
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].slots != NULL && slot_set_has(plan->steps[i].slots, slot))
+            return true;
+    return false;
+}
+
+static void step_crossing_on_other_primary(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    struct bytes text;
+    struct model_view view;
+    struct error wrong;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
+        for (size_t i = 0; i < view.move_count; i++) {
+            if (!view.moves[i].importing ||
+                !node_id_equal(&view.moves[i].peer, &operation->plan.nodes[move->target].id) ||
+                step_crossing_is_planned(&operation->plan, view.moves[i].slot))
+                continue;
+            move->crossing.seen += (view.moves[i].slot + 1) * SLOT_COUNT;
+            step_crossing_write_found(operation, move->target, "a slot is", BYTES("open"));
+        }
+        model_view_free(&view);
+    }
+    step_crossing_answered(operation);
+}
+
+/* Without the names of connections, a move from the target shows at first only at the node that
+ * imports its slot. If both moves went on to open their sources, neither could close its slot. */
+static void step_crossing_ask_other_primaries(struct operation *operation)
+{
+    static const struct bytes nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
+    struct step_move *move = operation->move;
+    for (int i = 0; i < (int)operation->plan.node_count; i++) {
+        if (i == move->source || i == move->target || !operation->plan.nodes[i].primary)
+            continue;
+        move->crossing.unanswered++;
+        step_ask(operation, i, 1, step_move_request_ms(operation), step_crossing_on_other_primary,
+            NULL, nodes, 2);
+    }
+}
+
 static void step_crossing_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -283,6 +316,8 @@ static void step_crossing_on_clients(
         /* The user isn't permitted to see the list. */
         if (crossing->open[end])
             step_crossing_write_found(operation, node, "a slot is", BYTES("open"));
+        else if (end == CROSSING_TARGET && !crossing->begun && reply != NULL)
+            step_crossing_ask_other_primaries(operation);
         list = (struct bytes){ 0 };
     }
     while (step_others_next(&list, &other)) {
@@ -306,15 +341,6 @@ static void step_crossing_on_clients(
             break;
     }
     step_crossing_answered(operation);
-}
-
-/* Whether the plan moves the slot. If so, no other program does. */
-static bool step_crossing_is_planned(const struct plan *plan, unsigned slot)
-{
-    for (size_t i = 0; i < plan->step_count; i++)
-        if (plan->steps[i].slots != NULL && slot_set_has(plan->steps[i].slots, slot))
-            return true;
-    return false;
 }
 
 static void step_crossing_on_nodes(

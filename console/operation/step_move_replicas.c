@@ -112,7 +112,7 @@ static void step_replicas_look_again(struct operation *operation)
         return;
     }
     event_add(replicas->timer, &wait);
-    if (step_move_is_ending(operation)) /* slots without moved keys are rolled back now */
+    if (step_move_is_ending(operation)) /* a step without open slots ends now */
         step_replicas_go_on(operation);
 }
 

@@ -11,6 +11,9 @@
  * becomes a replica when it loses its last slot; a node that hears that before it knows the new
  * owner would see no owner for the slot.
  *
+ * A slot is rolled back only before SETSLOT MIGRATING. From then on, clients may create keys at the
+ * target at any time, even if MIGRATE has moved none, and closing the slot would hide these keys.
+ *
  * All these commands can be given twice. So an interrupted move continues by giving them again. */
 #include "common/memory.h"
 #include "console/client/client.h"
@@ -111,18 +114,41 @@ static void step_slot_on_migrating(
     }
 }
 
+static void step_slot_open_source(struct moving_slot *slot)
+{
+    const struct operation *operation = slot->operation;
+    slot->opened = true;
+    step_slot_ask(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating, "SETSLOT",
+        "MIGRATING", step_slot_node_id(operation, operation->move->target));
+}
+
+static void step_slot_on_rolled_back(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_move_slot_roll_back(context, reply_is_ok(reply));
+}
+
+static void step_slot_open_or_roll_back(struct moving_slot *slot)
+{
+    const struct step_move *move = slot->operation->move;
+    if (step_move_is_ending(slot->operation))
+        step_slot_ask(slot, move->target, move->failing ? 1 : STEP_TRIES, step_slot_on_rolled_back,
+            "SETSLOT", "STABLE", NULL);
+    else
+        step_slot_open_source(slot);
+}
+
 static void step_slot_on_importing(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
     slot->target_owns = reply_is_error(reply) && strstr(reply->str, "already the owner") != NULL;
-    if (!reply_is_ok(reply) && !slot->target_owns) {
+    if (!reply_is_ok(reply) && !slot->target_owns)
         step_move_slot_failed(slot, node, "SETSLOT IMPORTING", error);
-        return;
-    }
-    slot->opened = true;
-    step_slot_ask(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating, "SETSLOT",
-        "MIGRATING", step_slot_node_id(operation, operation->move->target));
+    else if (slot->target_owns || step_current(operation)->resumed)
+        step_slot_open_source(slot);
+    else
+        step_crossing_pass(slot, step_slot_open_or_roll_back);
 }
 
 void step_move_slot_begin(struct moving_slot *slot)
@@ -130,39 +156,6 @@ void step_move_slot_begin(struct moving_slot *slot)
     const struct step_move *move = slot->operation->move;
     step_slot_ask(slot, move->target, STEP_TRIES, step_slot_on_importing, "SETSLOT", "IMPORTING",
         step_slot_node_id(slot->operation, move->source));
-}
-
-/* --- rolling back --- */
-
-/* The source is first: when it has closed the slot, it does no harm if the target still says
- * importing. */
-static void step_slot_on_stable(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    const struct step_move *move = operation->move;
-    if (node == move->target) {
-        step_move_slot_roll_back(slot, reply_is_ok(reply));
-    } else if (!reply_is_ok(reply)) {
-        step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
-    } else {
-        step_slot_ask(slot, move->target, move->failing ? 1 : STEP_TRIES, step_slot_on_stable,
-            "SETSLOT", "STABLE", NULL);
-    }
-}
-
-/* Rolls the move back if the operation is ending and none of its keys has moved. Returns whether it
- * does; otherwise the slot is finished. A MIGRATE that found some keys at the target has moved the
- * others. */
-static bool step_slot_roll_back(struct moving_slot *slot)
-{
-    const struct operation *operation = slot->operation;
-    if (!step_move_is_ending(operation) || slot->keys_moved > 0 || slot->failures > 0 ||
-        slot->compared > 0 || slot->target_owns || step_current(operation)->resumed)
-        return false;
-    step_slot_ask(
-        slot, operation->move->source, STEP_TRIES, step_slot_on_stable, "SETSLOT", "STABLE", NULL);
-    return true;
 }
 
 /* --- KEYS --- */
@@ -378,7 +371,7 @@ void step_move_slot_send(struct operation *operation)
             return;
         unsigned turn = first->queue_number;
         first->queue_number = 0;
-        if (step_move_wait_if_paused(first, step_slot_fetch_keys) || step_slot_roll_back(first)) {
+        if (step_move_wait_if_paused(first, step_slot_fetch_keys)) {
             step_slot_free_batch(first);
             continue;
         }
@@ -484,7 +477,7 @@ static void step_slot_on_keys(
 static void step_slot_fetch_keys(struct moving_slot *slot)
 {
     char count[16];
-    if (step_move_wait_if_paused(slot, step_slot_fetch_keys) || step_slot_roll_back(slot))
+    if (step_move_wait_if_paused(slot, step_slot_fetch_keys))
         return;
     snprintf(count, sizeof count, "%u", step_slot_batch_size(slot->operation));
     step_move_slot_select(slot, slot->operation->move->source);

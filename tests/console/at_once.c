@@ -147,6 +147,26 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* The other move hasn't opened its source yet, and its connections can't be seen. */
+Test(console_at_once, a_move_waits_while_a_third_node_imports_from_its_target, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *b = cluster->nodes[1], *c = cluster->nodes[2];
+    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    int status;
+    node_expect(b, "OK", "ACL SETUSER default -client|list");
+    node_expect(c, "OK", "CLUSTER SETSLOT 6000 IMPORTING %s", node_id(b));
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --move-method keys reshard --to %d --range 0 --yes",
+                    node_port(b), node_port(b)));
+    wait_until(LIMIT_MS, slotctl_has_ended(pid) ||
+                             (file_exists(output) && strstr(file_read(output, NULL), "waiting:")));
+    cr_assert_not(slotctl_has_ended(pid), "%s", file_read(output, NULL));
+    node_expect(c, "OK", "CLUSTER SETSLOT 6000 STABLE");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
+
 Test(console_at_once, atomic_moves_of_redis_take_turns, LONG_TEST)
 {
     setenv("SERVER", node_find_peer("redis-8.6"), 1);

@@ -91,6 +91,38 @@ static void killed_reshard_is_finished_or_taken_back(void)
 
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
+/* The rate limit keeps most of the open slots from moving any key before the signal. */
+static void a_cancelled_reshard_keeps_keys_that_clients_created_at_the_target(void)
+{
+    enum { OPEN = 8 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster_owner_of_slot(cluster, 0),
+                *target = cluster_owner_of_slot(cluster, SLOT_COUNT - 1);
+    char tags[OPEN][16];
+    for (unsigned slot = 0, n = 0; slot < OPEN; slot++) {
+        do
+            snprintf(tags[slot], sizeof tags[slot], "{%u}", n++);
+        while (slot_of_key(bytes_of(tags[slot])) != slot);
+        for (int key = 0; key < 20; key++)
+            node_expect(source, "OK", "SET %s%d old", tags[slot], key);
+    }
+    start(scratch_printf("-p %d --move-method keys --rate 1 reshard --to %s --range 0-%d --yes",
+        node_port(source), node_id(target), OPEN));
+    for (unsigned slot = 0; slot < OPEN; slot++) {
+        wait_until(
+            30000, strstr(node_text(source, "CLUSTER NODES"), scratch_printf("[%u->", slot)));
+        node_expect(target, "OK", "ASKING");
+        node_expect(target, "OK", "SET %s new", tags[slot]);
+    }
+    kill(pid, SIGINT);
+    finish();
+    cr_expect(slotctl_printed("finished slots 0-7"), "%s", slotctl_output);
+    for (unsigned slot = 0; slot < OPEN; slot++)
+        node_expect(cluster_owner_of_slot(cluster, slot), "new", "GET %s", tags[slot]);
+}
+
+TEST_BOTH(console_interrupted, a_cancelled_reshard_keeps_keys_that_clients_created_at_the_target)
+
 /* Lets a reshard fail at this slot, whose owner refuses to move it, and closes the slot again. */
 static void fail_at(struct cluster *cluster, const char *range, int slot)
 {
