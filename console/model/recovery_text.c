@@ -166,7 +166,7 @@ struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text, name = finding_node_name(model, primary);
-    const char *format = "first make sure that %s isn't running";
+    const char *format = "make sure that %s isn't running, and don't start it before the takeover";
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         text_print(name.text, sizeof name.text, "%s%s",
@@ -179,11 +179,11 @@ struct finding_text recovery_describe_alternative(
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "if %s was writing an append-only file (after CONFIG SET, a rewrite must have "
-                 "finished), back up the replica's keys, and restart the primary with appendonly "
-                 "yes instead";
+        format = "don't start %s before the takeover, unless it was writing a complete append-only "
+                 "file: then back up the replica's keys, and start it with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
-        format = "first check which data %s and its other replicas have on their disks";
+        format = "first check which data %s and its other replicas have on their disks, but don't "
+                 "start it before the takeover";
     } else if (recovery->has_ended && recovery->disk != RECOVERY_DISK_EMPTY) {
         format = "copy the files of %s, and don't start it before the takeover";
     }

@@ -311,6 +311,19 @@ Test(console_recovery, an_append_only_file_without_a_base_size_may_be_complete)
     cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
 }
 
+Test(console_recovery, a_refused_takeover_warns_against_starting_the_primary_first)
+{
+    struct recovery recovery = { .takes_over = true, .has_ended = true };
+    for (recovery.copy = RECOVERY_OLD_COPY; recovery.copy <= RECOVERY_FULL_COPY; recovery.copy++) {
+        for (recovery.disk = 0; recovery.disk < RECOVERY_DISK_FULL; recovery.disk++) {
+            struct finding_text text =
+                recovery_describe_alternative(model, fake_cluster_find(model, 7001), &recovery);
+            cr_expect(strstr(text.text, "don't start") && strstr(text.text, "before the takeover"),
+                "%s", text.text);
+        }
+    }
+}
+
 /* The primary is back with most of its keys, and something keeps its replica from connecting. */
 Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is_the_last_copy)
 {
