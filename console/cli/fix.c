@@ -245,6 +245,8 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
             met ? plan_repair_meet_caveat : "");
         return fix_leave(fix, finding, error.text);
     }
+    if (finding->repair == REPAIR_NONE && finding->advice[0] != '\0')
+        return fix_leave(fix, finding, finding->advice); /* an error may be too short for it */
     struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding), &fix->merged };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
