@@ -474,6 +474,17 @@ static bool findings_strands_keys(
            findings_count_open_keys(model, target, set) > 0;
 }
 
+static void findings_advise_on_lost_target(
+    struct finding *finding, const struct model *model, int target)
+{
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "first recover the shard of %s, which may have the only copy of some keys. Then run %s",
+        finding_node_name(model, target).text, command);
+    finding->clients = "commands fail for keys that have moved, and for new keys";
+}
+
 static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, unsigned first)
 {
@@ -518,6 +529,8 @@ static struct finding *findings_add_open(struct findings *findings, const struct
     if (open_slots_is_leftover(model, first))
         findings_advise_on_leftovers(finding, model, slot->importing_at,
             findings_count_open_keys(model, slot->importing_at, set));
+    else if (open_slots_lost_target(model, first) != MODEL_NOBODY)
+        findings_advise_on_lost_target(finding, model, open_slots_lost_target(model, first));
     return finding;
 }
 

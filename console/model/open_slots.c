@@ -58,11 +58,18 @@ int open_slots_other_end(const struct model *model, unsigned slot)
     return source != state->owner ? source : MODEL_NOBODY;
 }
 
-int open_slots_successor(const struct model *model, unsigned slot)
+int open_slots_lost_target(const struct model *model, unsigned slot)
 {
     int named = open_slots_named_target(&model->slots[slot]);
     int primary = named != MODEL_NOBODY ? open_slots_primary_of(model, named) : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
+    return primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary]) ? primary
+                                                                                : MODEL_NOBODY;
+}
+
+int open_slots_successor(const struct model *model, unsigned slot)
+{
+    int primary = open_slots_lost_target(model, slot);
+    if (primary == MODEL_NOBODY)
         return MODEL_NOBODY;
     return model_best_replica(model, model->nodes[primary]);
 }

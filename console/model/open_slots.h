@@ -21,8 +21,10 @@ int open_slots_target(const struct model *model, unsigned slot);
 /* The primary that has the other keys of an open slot: those that aren't at its owner.
  * MODEL_NOBODY: the slot isn't open, or that primary is lost. */
 int open_slots_other_end(const struct model *model, unsigned slot);
-/* If there is no target because that primary is lost: one of its replicas that answers and may have
- * keys of the slot. Otherwise MODEL_NOBODY. */
+/* If there is no target because that primary is lost: that primary. Its shard may have the only
+ * copy of some keys of the slot. Otherwise MODEL_NOBODY. */
+int open_slots_lost_target(const struct model *model, unsigned slot);
+/* A replica of that lost primary that answers and may have keys of the slot; or MODEL_NOBODY. */
 int open_slots_successor(const struct model *model, unsigned slot);
 
 #endif

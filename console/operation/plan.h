@@ -177,6 +177,7 @@ struct plan_reshard_request {
     unsigned slots;
     const struct slot_set *ranges; /* NULL: not given */
     bool replace;                  /* see struct plan */
+    bool accepts_loss;             /* of keys at the lost target of an open slot */
 };
 /* Moves slots to one primary. Open slots whose move has to be finished at `to` are always added. A
  * named open slot whose move can't be finished is first rolled back to its owner; one that moves

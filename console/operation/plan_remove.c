@@ -35,8 +35,9 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
         if (open_slots_named_target(&model->slots[slot]) == index)
             return error_set(error,
                 "%s doesn't answer, and may have the only copy of keys in slot %u, which was being "
-                "moved to it. Recover it first",
-                model_node_name(model, index, name, sizeof name), slot);
+                "moved to it. Recover it first, or give up these keys with slotctl fix slots-open "
+                "--accept-loss %u",
+                model_node_name(model, index, name, sizeof name), slot, slot);
     return true;
 }
 

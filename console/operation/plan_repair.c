@@ -165,8 +165,17 @@ static bool plan_repair_finish_move(const struct repair *repair)
         request.to = model->slots[first].owner;
     if (request.to == MODEL_NOBODY)
         return error_set(repair->error, "the slots have no owner: repair that first");
-    request.replace = plan_repair_accepts_all(repair);
-    return plan_reshard(model, &request, repair->plan, repair->error);
+    request.replace = request.accepts_loss = plan_repair_accepts_all(repair);
+    int lost = open_slots_lost_target(model, first);
+    if (lost != MODEL_NOBODY && !request.accepts_loss)
+        return error_set(repair->error,
+            "%s may have the only copy of some keys in these slots: recover it first, and then run "
+            "slotctl fix again",
+            finding_node_name(model, lost).text);
+    if (!plan_reshard(model, &request, repair->plan, repair->error))
+        return false;
+    repair->plan->loses_keys |= lost != MODEL_NOBODY;
+    return true;
 }
 
 /* --- slots without an owner --- */

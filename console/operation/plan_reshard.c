@@ -84,6 +84,14 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
             s, model_node_name(model, successor, name, sizeof name),
             plan_failover_advice(model, successor).text);
     }
+    int lost = open_slots_lost_target(model, s);
+    if (lost != MODEL_NOBODY && !reshard->request->accepts_loss) {
+        return error_set(error,
+            "slot %u was being moved to %s, which is down and may have the only copy of some of "
+            "its keys. Recover that node first, or give up these keys with slotctl fix slots-open "
+            "--accept-loss %u",
+            s, model_node_name(model, lost, name, sizeof name), s);
+    }
     return true;
 }
 
@@ -194,8 +202,8 @@ static void plan_reshard_add_rollbacks(struct reshard *reshard, struct plan *pla
         int lost = model->slots[first].migrating_to;
         if (lost != MODEL_NOBODY && model_node_is_lost(model->nodes[lost])) {
             plan_note(plan,
-                "slots were being moved to %s, which is down: keys that had already moved are "
-                "missing until it comes back",
+                "slots were being moved to %s, which is down: keys that had moved or were created "
+                "there are lost unless you recover them from its files",
                 model_node_name(model, lost, name, sizeof name));
         }
     }

@@ -399,7 +399,7 @@ static void open_slots_are_finished_or_given_back(void)
 
 TEST_BOTH(console_change, open_slots_are_finished_or_given_back)
 
-/* The target of an interrupted move is lost, and had no keys yet. */
+/* The target of an interrupted move is lost. It had no keys yet, which slotctl can't know. */
 Test(console_change, slot_whose_target_is_gone_goes_elsewhere)
 {
     struct cluster *cluster = cluster_start(3, 0, "cluster-require-full-coverage no\n");
@@ -415,10 +415,12 @@ Test(console_change, slot_whose_target_is_gone_goes_elsewhere)
     node_expect(gone, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(gone));
     node_kill(gone);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range %u --yes", node_port(source),
-                     node_port(other), slot),
-        0, "%s", slotctl_output);
+    const char *reshard = scratch_printf(
+        "-p %d reshard --to %d --range %u --yes", node_port(source), node_port(other), slot);
+    cr_expect_eq(slotctl("%s", reshard), 1, "%s", slotctl_output);
+    slotctl("-p %d fix slots-open --accept-loss %u --yes", node_port(source), slot);
     cr_expect(slotctl_printed("roll back the move of "), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
     node_expect(other, "one", "GET {x}:1");
     json_t *now = slotctl_status(node_port(source));
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);

@@ -131,14 +131,19 @@ Test(console_open_slots, go_back_to_an_owner_whose_replica_was_the_target)
             slot_set_has(plan.steps[i].slots, 77), "a number of slots never includes open ones");
 }
 
-Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_over)
+Test(console_open_slots, with_a_lost_target_go_back_only_if_the_loss_is_accepted)
 {
     char first[120], third[120];
     snprintf(first, sizeof first, "0-5460 [77->-%s]", fake_cluster_id(2));
     fake_cluster_create(model, first, "10923-16383");
     fake_cluster_silence(model, 7003);
-    plan_move(77, node_at(7002), true);
+    plan_move(77, node_at(7002), false);
+    cr_expect(strstr(error.text, "fix slots-open --accept-loss 77"), "%s", error.text);
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    expect_plan_refused(plan_repair(model, open, NULL, &plan, &error), &error, "only copy");
+    cr_assert(plan_repair(model, open, &(struct plan_loss){ open->slots }, &plan, &error));
     cr_assert_eq(plan.steps[0].kind, PLAN_ROLL_BACK);
+    cr_expect(plan.loses_keys);
     cr_assert(strstr(plan.notes, "7003, which is down") != NULL, "%s", plan.notes);
     teardown();
 
