@@ -48,36 +48,63 @@ static void findings_advise_removal(
         command.text, finding->name, command.text, finding->name);
 }
 
-/* A primary without slots has keys if it was receiving its first slot. Its replica may then have the
- * only copy, and is not elected. Returns whether that is the case. */
+/* A primary without slots has keys if it was receiving its first slot. While that slot is open,
+ * clients are sent to its shard, so it is recovered like one with slots, except that no replica is
+ * elected. Returns whether that is the case. */
 static bool findings_advise_on_target(struct finding *finding, const struct model *model, int index)
 {
-    const struct model_node *node = model->nodes[index];
-    if (node->replica || !node_id_is_set(&node->id))
+    bool is_target = false;
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        is_target |= open_slots_lost_target(model, s) == index;
+    if (!is_target)
         return false;
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
-    if (recovery.replica == MODEL_NOBODY || model->nodes[recovery.replica]->figures.keys <= 0)
-        return false;
-    char command[sizeof finding->advice];
-    text_print(command, sizeof command, "%s failover %s --takeover",
-        finding_command(model, model->nodes[recovery.replica]).text,
-        finding_node_name(model, recovery.replica).text);
+    char command[sizeof finding->advice] = "";
+    if (recovery.replica != MODEL_NOBODY)
+        text_print(command, sizeof command, "%s failover %s --takeover",
+            finding_command(model, model->nodes[recovery.replica]).text,
+            finding_node_name(model, recovery.replica).text);
     recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
     return true;
 }
 
+/* Whether it is a primary that no replica has replaced. */
+static bool findings_leads_shard(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    return !node->replica && node_id_is_set(&node->id) &&
+           (node->shard < 0 || model->shards[node->shard].primary == index);
+}
+
+/* If no slot is open, the keys of a shard without slots may be the rest of an interrupted move, or
+ * left over from slots that it has given away. So they are saved before anything else is done, and
+ * only the user brings them back. */
+static void findings_advise_saving_first(
+    struct finding *finding, const struct model *model, int index)
+{
+    char then[sizeof finding->advice];
+    struct finding_text save = { "" };
+    struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
+    if (recovery.replica != MODEL_NOBODY)
+        text_print(save.text, sizeof save.text, " (run SAVE on %s before that)",
+            finding_node_name(model, recovery.replica).text);
+    memcpy(then, finding->advice, sizeof then);
+    finding_advise(finding,
+        "first copy its files and those of any replicas%s. If slots were being moved to it, they "
+        "may have the only copy of some keys; slotctl can't tell such keys from outdated ones. If "
+        "keys are missing, slotctl restore FILE --missing restores them from an RDB file, along "
+        "with any that were deleted since. Once you have the copies, %s",
+        save.text, then);
+}
+
 /* A Valkey node that was receiving slots when it failed can claim them with a new epoch when it
  * returns, and with them all its former slots. Once the move has ended, only its nodes.conf shows
- * that. As long as it is the target of an open slot, its keys are needed. */
+ * that. */
 static void findings_advise_return(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
-    const char *version = node->figures_at != 0 ? node->figures.version : node->last_seen.version;
-    bool may_claim = entry != NULL && !node->replica && strncmp(version, "valkey ", 7) == 0;
-    for (unsigned s = 0; may_claim && model->open > 0 && s < SLOT_COUNT; s++)
-        may_claim = open_slots_named_target(&model->slots[s]) != index;
     struct finding_text usual = recovery_advise_return(model, index);
-    if (may_claim)
+    if (entry != NULL && !node->replica && recovery_may_run_valkey(model, node))
         finding_advise(finding,
             "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
             "Valkey can then claim these slots, and other nodes delete newer keys. Keep its files, "
@@ -85,6 +112,20 @@ static void findings_advise_return(struct finding *finding, const struct model *
             finding_command(model, entry).text, finding->name, usual.text);
     else
         finding_advise(finding, "%s", usual.text);
+}
+
+/* What to do about a node without slots that isn't running at its address. */
+static void findings_advise_on_stopped(
+    struct finding *finding, const struct model *model, int index)
+{
+    if (findings_advise_on_target(finding, model, index))
+        return;
+    if (model->nodes[index]->address.port != 0)
+        findings_advise_return(finding, model, index);
+    else
+        findings_advise_removal(finding, model, model->nodes[index]);
+    if (findings_leads_shard(model, index))
+        findings_advise_saving_first(finding, model, index);
 }
 
 static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
@@ -99,8 +140,8 @@ static void findings_advise_way_back(struct finding *finding, const struct model
             finding, "make sure that the other nodes can connect to its cluster bus port");
     else if (node->contact == MODEL_NO_ANSWER)
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
-    else if (!findings_advise_on_target(finding, model, index))
-        findings_advise_return(finding, model, index);
+    else
+        findings_advise_on_stopped(finding, model, index);
 }
 
 /* Nodes that own slots are covered by the finding about unserved slots. */
@@ -118,8 +159,8 @@ static void findings_find_down(
         finding->explains = true;
         if (node->address.port != 0)
             findings_advise_way_back(finding, model, i);
-        else if (!findings_advise_on_target(finding, model, i))
-            findings_advise_removal(finding, model, node);
+        else
+            findings_advise_on_stopped(finding, model, i);
     }
 }
 

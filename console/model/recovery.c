@@ -53,6 +53,18 @@ struct model_last_seen recovery_last_known(const struct model_node *node)
     return known;
 }
 
+bool recovery_may_run_valkey(const struct model *model, const struct model_node *node)
+{
+    if (node->figures_at != 0)
+        return model_node_deletes_strays(node);
+    if (node->last_seen.wall != 0)
+        return strncmp(node->last_seen.version, "valkey ", 7) == 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model_node_deletes_strays(model->nodes[i]))
+            return true;
+    return false;
+}
+
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys)
 {
     struct model_last_seen known = recovery_last_known(primary);

@@ -117,19 +117,11 @@ struct finding_text recovery_describe_loss(
 }
 
 /* Whether a start may delete keys that the node's files have in the slots of others. They can't be
- * counted while it is down. A node that was never seen may run what the others do. */
+ * counted while it is down. */
 static bool recovery_start_deletes_strays(const struct model *model, const struct model_node *node)
 {
-    if (node->replica || recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
-        return false;
-    if (node->figures_at != 0)
-        return model_node_deletes_strays(node);
-    if (node->last_seen.wall != 0)
-        return strncmp(node->last_seen.version, "valkey ", 7) == 0;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model_node_deletes_strays(model->nodes[i]))
-            return true;
-    return false;
+    return !node->replica && recovery_disk_of(node) != RECOVERY_DISK_EMPTY &&
+           recovery_may_run_valkey(model, node);
 }
 
 /* CONFIG SET may have enabled the append-only file after the node started, in
@@ -212,8 +204,10 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
         "start it again; if keys have been missing since it failed, copy "
         "its files first, because its primary's data will replace its own"
     };
-    if (primary == MODEL_NOBODY || primary == index)
+    if (primary == MODEL_NOBODY)
         return text;
+    if (primary == index)
+        return (struct finding_text){ "start it again" };
     const struct model_node *other = model->nodes[primary];
     bool is_lost = model_node_is_lost(other);
     if (node->replica &&

@@ -1355,24 +1355,31 @@ Test(console_recovery, a_lost_target_without_slots_is_not_just_started_again)
     cr_expect_null(strstr(error.text, "REPLICATE"), "%s", error.text);
 }
 
-/* No node reports the move if its source has failed, too. */
-Test(console_recovery, the_keys_of_its_replica_show_that_a_primary_without_slots_was_a_target)
+/* The primary may have been drained while its replica was down, or it may have been the target of
+ * a move that no node reports any more. */
+Test(console_recovery, the_keys_of_a_shard_without_open_slots_are_saved_but_not_promoted)
 {
     teardown();
     model = model_build_new();
     fake_cluster_create(model, "", "0-5460 10923-16383");
+    say(7001, "valkey_version:9.1.0\r\n");
     fake_cluster_silence(model, 7001);
     const char *advice = fake_cluster_finding(model, "node-down")->advice;
-    cr_expect(strstr(advice, "failover 7005 --takeover"), "%s", advice);
+    cr_expect_null(strstr(advice, "--takeover"), "%s", advice);
+    cr_expect_eq(strstr(advice, "first copy its files"), advice, "%s", advice);
+    cr_expect(strstr(advice, "run SAVE on 7005"), "%s", advice);
 }
 
 Test(console_recovery, a_replaced_valkey_primary_may_claim_slots_when_it_returns)
 {
-    for (int is_valkey = 0; is_valkey < 2; is_valkey++) {
+    for (int i = 0; i < 4; i++) {
+        bool is_valkey = i & 1, was_seen = i & 2;
         teardown();
         model = model_build_new();
         fake_cluster_create(model, "0-5460 10923-16383", "");
-        say(7003, scratch_printf("%s\r\n", servers[1 + is_valkey]));
+        say(was_seen ? 7003 : 7002, scratch_printf("%s\r\n", servers[1 + is_valkey]));
+        if (!was_seen)
+            model->nodes[fake_cluster_find(model, 7003)]->figures_at = 0;
         fake_cluster_silence(model, 7003);
         const char *advice = fake_cluster_finding(model, "node-down")->advice;
         cr_expect_eq(strstr(advice, "remove 7003") != NULL, is_valkey, "%s", advice);
