@@ -229,14 +229,15 @@ void node_role_mark_primary(
     node->flags |= NODE_PRIMARY | NODE_MIGRATE_TO;
     node_role_forget_succession(node);
     node->succeeds = former != NULL && former == node_shard_primary(cluster->myself);
-    if (former != NULL)
-        ownership_pass_taken(former, node);
-    if (former != NULL && node_is_failed(former)) {
-        slot_moves_follow(cluster, former, node);
-        if (slot_set_overlaps(claimed, &former->slots)) /* it takes those that it knows */
-            ownership_unclaim_all_of(cluster, former);
-    }
     cluster_changed_saved(cluster);
+    if (former == NULL)
+        return;
+    bool takes_slots = slot_set_overlaps(claimed, &former->slots);
+    ownership_pass_taken(former, node);
+    if (takes_slots || node_is_failed(former))
+        slot_moves_follow(cluster, former, node);
+    if (takes_slots && node_is_failed(former)) /* it takes those that it knows */
+        ownership_unclaim_all_of(cluster, former);
 }
 
 /* `node` is a replica now, and its slots need an owner, because clients get errors for slots

@@ -618,6 +618,23 @@ Test(cluster_state, a_primary_takes_no_slot_during_a_manual_failover)
     sim_free(sim);
 }
 
+/* As in SHUTDOWN FAILOVER, the old primary stops before it has announced its new role. */
+Test(cluster_state, a_move_continues_with_the_successor_of_a_target_that_has_stopped)
+{
+    enum { SLOT = SLOT_COUNT - 1 };
+    struct sim *sim = sim_create_formed(6, 3, 18);
+    struct error error = { "" };
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, &error));
+    cr_assert(sim_set_slot(sim, 2, SLOT, CLUSTER_SETSLOT_MIGRATING, 0, &error));
+    fail_over(sim, 3, CLUSTER_FAILOVER_PLAIN);
+    for (unsigned i = 0; i < 1000 && !sim_owns_slots(sim, 3); i++)
+        sim_run(sim, 1);
+    sim_kill(sim, 0);
+    sim_run(sim, 2000);
+    cr_expect_eq(sim_cluster(sim, 2)->slots.migrating_to[SLOT], sim_node_seen_by(sim, 2, 3));
+    sim_free(sim);
+}
+
 /* The old primary takes over again before it has told the others that it is a replica now. */
 Test(cluster_state, a_manual_failover_can_follow_another_at_once)
 {
