@@ -94,13 +94,11 @@ bool pause_is_for(enum pause_purpose purpose)
 
 bool pause_stops_begun_writes(void)
 {
-    bool stops = false;
     if (!pause_is_on())
         return false;
     pthread_mutex_lock(&pause_mutex);
-    for (int i = 0; i < PAUSE_PURPOSES; i++)
-        stops = stops || (pauses[i].until_ms && i != PAUSE_FAILOVER &&
-                             (i != PAUSE_SHUTDOWN || pauses[i].is_final));
+    bool stops = pauses[PAUSE_RELOAD].until_ms || pauses[PAUSE_SHUTDOWN].is_final ||
+                 (pauses[PAUSE_CLIENT].until_ms && !pauses[PAUSE_FAILOVER].until_ms);
     pthread_mutex_unlock(&pause_mutex);
     return stops;
 }
