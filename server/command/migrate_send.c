@@ -10,11 +10,13 @@
 #include "common/resp.h"
 #include "server/sys/temporary.h"
 #include <stdio.h>
+#include <string.h>
 
 enum {
     CHUNK = 64 * 1024, /* bytes that are collected before they are written */
-    REPLICA_MS = 1000, /* how long a replica may take */
-    ROLE_MAX = 10000,  /* elements of a reply to ROLE */
+    REPLICA_MS = 1000, /* of one WAIT, at most */
+    WAITS_MAX = 10,
+    ROLE_MAX = 10000, /* elements of a reply to ROLE */
 };
 
 /* One attempt to send the keys. */
@@ -27,7 +29,10 @@ struct sending {
     size_t answered;         /* replies to RESTORE that were read */
     bool refused;            /* the other node replied with an error, which is in `failure` */
     bool excluded;           /* that error was for AUTH or SELECT */
-    bool waits;              /* a WAIT was sent */
+    size_t restored;         /* those of the replies that were +OK */
+    unsigned waits;          /* WAITs that were sent */
+    bool confirmed;          /* a replica has the keys */
+    bool unconfirmed;        /* none had them in time */
     char *failure;
     const char *doing; /* "writing" or "reading" */
     enum migrate_connection_status status;
@@ -85,17 +90,17 @@ static bool migrate_send_restore(struct sending *sending, const struct entry *en
     return true;
 }
 
-/* WAIT: the reply comes when a replica has the keys. If no replica confirmed the previous keys in
- * time, this waits for only a millisecond; the keys are then as safe as with Redis. */
-static void migrate_send_wait(struct sending *sending)
+/* WAIT: the reply comes when a replica has the keys. ROLE: whether there is any replica. */
+static void migrate_send_ask_replicas(struct sending *sending)
 {
     int half = sending->target->timeout_ms / 2, wait_ms = half < REPLICA_MS ? half : REPLICA_MS;
-    if (wait_ms == 0 || sending->connection->replica_lags)
-        wait_ms = 1;
     char digits[NUMBER_TEXT_MAX];
-    struct bytes number = { digits, number_format(digits, wait_ms) };
-    resp_write_command(&sending->out, (struct bytes[]){ BYTES("WAIT"), BYTES("1"), number }, 3);
-    sending->waits = true;
+    struct bytes number = { digits, number_format(digits, wait_ms > 0 ? wait_ms : 1) };
+    if (sending->connection->has_replica) {
+        resp_write_command(&sending->out, (struct bytes[]){ BYTES("WAIT"), BYTES("1"), number }, 3);
+        sending->waits++;
+    }
+    resp_write_command(&sending->out, (struct bytes[]){ BYTES("ROLE") }, 1);
 }
 
 static bool migrate_send_requests(struct sending *sending, struct migrate_item *items, size_t count)
@@ -106,10 +111,8 @@ static bool migrate_send_requests(struct sending *sending, struct migrate_item *
         if (!migrate_send_flush(sending, CHUNK))
             return false;
     }
-    if (sending->target->replicated && sending->connection->has_replica)
-        migrate_send_wait(sending);
     if (sending->target->replicated)
-        resp_write_command(&sending->out, (struct bytes[]){ BYTES("ROLE") }, 1);
+        migrate_send_ask_replicas(sending);
     return migrate_send_flush(sending, 1);
 }
 
@@ -138,7 +141,8 @@ static bool migrate_send_read_reply(struct sending *sending, bool *success)
 }
 
 /* Reads the reply to ROLE. A primary's reply is an array with a list of its replicas, each of which
- * is also an array. No other reply contains that many arrays. */
+ * is also an array. No other reply contains that many arrays. A node that has become a replica
+ * counts as a broken connection. */
 static bool migrate_send_read_role(struct sending *sending)
 {
     char line[MIGRATE_LINE_MAX];
@@ -152,7 +156,7 @@ static bool migrate_send_read_role(struct sending *sending)
             arrays++;
             all += elements;
         }
-        if (all > ROLE_MAX) {
+        if (all > ROLE_MAX || (read == 1 && strcmp(line, "slave") == 0)) {
             sending->status = MIGRATE_CONNECTION_BROKEN;
             return false;
         }
@@ -161,26 +165,27 @@ static bool migrate_send_read_role(struct sending *sending)
     return true;
 }
 
-static bool migrate_send_read_wait(struct sending *sending)
+/* Waits until a replica of the other node has the keys, or until there is none to wait for. If the
+ * other node refuses WAIT or ROLE, the keys are as safe as with Redis. */
+static bool migrate_send_await_replica(struct sending *sending)
 {
-    char line[MIGRATE_LINE_MAX];
-    bool read = migrate_send_read_line(sending, line);
-    sending->connection->replica_lags = read && strcmp(line, ":0") == 0;
-    return read;
-}
-
-/* Reads whether there are replicas, and waits until one of them has the keys. False: the connection
- * has failed, so the other node may have, too. */
-static bool migrate_send_read_safety(struct sending *sending)
-{
-    if (sending->waits && !migrate_send_read_wait(sending))
-        return false;
-    if (!migrate_send_read_role(sending))
-        return false;
-    if (sending->waits || !sending->connection->has_replica)
-        return true;
-    migrate_send_wait(sending);
-    return migrate_send_flush(sending, 1) && migrate_send_read_wait(sending);
+    for (;;) {
+        char line[MIGRATE_LINE_MAX] = "";
+        if (sending->waits > 0 && !migrate_send_read_line(sending, line))
+            return false;
+        sending->confirmed = line[0] == ':' && line[1] != '0';
+        if (!migrate_send_read_role(sending))
+            return false;
+        if (sending->confirmed || line[0] == '-' || !sending->connection->has_replica ||
+            sending->restored == 0)
+            return true;
+        sending->unconfirmed = sending->waits == WAITS_MAX;
+        if (sending->unconfirmed)
+            return false;
+        migrate_send_ask_replicas(sending);
+        if (!migrate_send_flush(sending, 1))
+            return false;
+    }
 }
 
 static bool migrate_send_read_replies(
@@ -198,9 +203,10 @@ static bool migrate_send_read_replies(
         if (!migrate_send_read_reply(sending, &restored))
             return false;
         sending->answered++;
-        items[i].accepted = restored && !sending->excluded;
+        items[i].accepted = items[i].restored = restored && !sending->excluded;
+        sending->restored += items[i].restored;
     }
-    return !sending->target->replicated || migrate_send_read_safety(sending);
+    return !sending->target->replicated || migrate_send_await_replica(sending);
 }
 
 static void migrate_send_fail(struct sending *sending, const char *what)
@@ -237,10 +243,16 @@ static enum migrate_result migrate_send_attempt(
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);
-    for (size_t i = 0; i < count && target->replicated; i++)
+    for (size_t i = 0; i < count && target->replicated && !sending->confirmed; i++)
         items[i].accepted = false; /* it may have failed before its replica got the keys */
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&
              !sending->refused;
+    if (sending->unconfirmed) {
+        snprintf(sending->failure, MIGRATE_FAILURE_MAX,
+            "IOERR no replica of the target instance has confirmed the keys: they are on both "
+            "nodes");
+        return MIGRATE_UNCONFIRMED;
+    }
     char what[64];
     snprintf(what, sizeof(what), "%s to target instance", sending->doing);
     migrate_send_fail(sending, what);

@@ -1,5 +1,6 @@
 #include "server/command/migration.h"
 
+#include "server/command/migrate_successor.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/migrating_keys.h"
@@ -342,7 +343,7 @@ static void migration_go_on(void *arg)
 {
     struct migration *migration = arg;
     struct executor *executor = migration->executor;
-    if (migration->result == MIGRATE_BROKEN)
+    if (migration->result == MIGRATE_BROKEN || migration->result == MIGRATE_UNCONFIRMED)
         migration->name_count = 0;
     size_t left = migration->name_count;
     bool ends_piece = migration->piece.count > 0, was_awaited = false;
@@ -398,8 +399,12 @@ static void migration_send(void *arg)
 {
     struct migration *migration = arg;
     char failure[MIGRATE_FAILURE_MAX] = "";
-    migration->result =
-        migrate_send(&migration->target, migration->piece.items, migration->piece.count, failure);
+    struct migration_piece piece = migration->piece;
+    unsigned slot = slot_of_key(entry_key(piece.items[0].entry)); /* a cluster allows only one */
+    struct node_id target = migrate_successor_find_target(slot);
+    migration->result = migrate_send(&migration->target, piece.items, piece.count, failure);
+    if (migration->result == MIGRATE_BROKEN)
+        migrate_successor_send(&migration->target, &target, slot, piece.items, piece.count);
     if (!migration->failure[0])
         memcpy(migration->failure, failure, sizeof(failure));
     migration_go_on_later(migration);

@@ -15,7 +15,6 @@ struct migrate_connection {
     struct transport transport;      /* with TLS if tls-cluster was set when it was opened */
     int64_t database;                /* selected at the other node; -1: unknown */
     bool has_replica;                /* the other node, as it last reported */
-    bool replica_lags;               /* none had the last keys in time */
     int64_t idle_since;              /* monotonic ms */
     struct buffer input;             /* received */
     size_t read; /* bytes of it that migrate_connection_read_line has returned */

@@ -97,6 +97,11 @@ static struct migration migration_begin(struct node *node, const char *key, int 
     return migration;
 }
 
+static void send_replies(int fd, const char *replies)
+{
+    cr_assert_eq(send(fd, replies, strlen(replies), 0), (ssize_t)strlen(replies));
+}
+
 static void migration_end(struct migration *migration)
 {
     if (migration->client)
@@ -169,13 +174,14 @@ static void fail_over_while_migrating(struct node *primary, struct node *replica
     node_expect(primary, "OK", "SET {b}key value");
     wait_until(20000, node_in_sync(replica, primary));
     struct migration migration = migration_begin(primary, "{b}key", 60000);
+    if (in_cluster) /* as operators do; it must not hold the deletion back */
+        node_expect(primary, "OK", "CLIENT PAUSE 60000 WRITE");
     node_expect(in_cluster ? replica : primary, "OK", in_cluster ? "CLUSTER FAILOVER" : "FAILOVER");
-    wait_until(20000, node_info_is(primary, "paused_reason", "failover_in_progress") ||
-                          node_has_role(replica, "master"));
+    wait_until(
+        20000, node_log_has(primary, in_cluster ? "Manual failover req" : "Failover started"));
     assert_for(300, node_has_role(replica, "slave"));
     /* In a cluster, the source also asks for the target's replicas. */
-    const char *replies = in_cluster ? "+OK\r\n+OK\r\n-ERR\r\n" : "+OK\r\n+OK\r\n";
-    cr_assert_gt(send(migration.target, replies, strlen(replies), 0), 0);
+    send_replies(migration.target, in_cluster ? "+OK\r\n+OK\r\n-ERR\r\n" : "+OK\r\n+OK\r\n");
     raw_expect_next(migration.client, "+OK\r\n");
     wait_until(20000, node_has_role(replica, "master"));
     node_expect(replica, "0", "DBSIZE");
@@ -610,16 +616,18 @@ static void receive_word(int fd, const char *word)
     }
 }
 
+#define ROLE_OF_PRIMARY                                                                            \
+    "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n0\r\n"
+#define ROLE_OF_REPLICA "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:7001\r\n$7\r\nconnect\r\n:-1\r\n"
+
 /* Begins to move a key to a primary with a replica, up to the moment in which only the primary has
  * it. */
 static struct migration begin_to_move_to_a_primary(struct node *node)
 {
-    static const char role[] =
-        "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n0\r\n";
     node_expect(node, "OK", "SET key value");
     struct migration migration = migration_begin(node, "key", 10000);
     confirm(migration.target, 2); /* SELECT, RESTORE-ASKING */
-    cr_assert_eq(send(migration.target, role, strlen(role), 0), (ssize_t)strlen(role));
+    send_replies(migration.target, ROLE_OF_PRIMARY);
     receive_word(migration.target, "WAIT");
     node_expect(node, "value", "GET key");
     return migration;
@@ -629,15 +637,49 @@ static struct migration begin_to_move_to_a_primary(struct node *node)
 Test(migrate, keeps_keys_until_a_replica_of_the_target_has_them)
 {
     struct node *node = node_start_owner("");
-    struct migration migration = begin_to_move_to_a_primary(node);
-    cr_assert_eq(send(migration.target, ":1\r\n", 4, 0), 4);
-    raw_expect_next(migration.client, "+OK\r\n");
-    node_expect(node, "0", "EXISTS key");
-    migration_end(&migration);
-    migration = begin_to_move_to_a_primary(node);
-    shutdown(migration.target, SHUT_RDWR);
+    static const struct {
+        const char *replies; /* to WAIT and ROLE */
+        int times;
+        bool is_moved;
+    } cases[] = {
+        { ":1\r\n" ROLE_OF_PRIMARY, 1, true },
+        { ":0\r\n" ROLE_OF_PRIMARY ":1\r\n" ROLE_OF_PRIMARY, 1, true },
+        { ":1\r\n", 1, true },
+        { ":0\r\n*3\r\n$6\r\nmaster\r\n:9\r\n*0\r\n", 1, true },
+        { "-NOPERM\r\n" ROLE_OF_PRIMARY, 1, true },
+        { "", 0, false },
+        { ":0\r\n" ROLE_OF_PRIMARY, 10, false },
+        { "-ERR WAIT cannot be used with replica instances\r\n" ROLE_OF_REPLICA, 1, false },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct migration migration = begin_to_move_to_a_primary(node);
+        for (int time = 0; time < cases[i].times; time++)
+            send_replies(migration.target, cases[i].replies);
+        shutdown(migration.target, SHUT_WR);
+        cr_assert_gt(raw_read_reply(migration.client, (int)wait_limit(10000)).len, 0);
+        cr_expect_eq(node_integer(node, "EXISTS key"), !cases[i].is_moved, "case %zu", i);
+        migration_end(&migration);
+    }
+}
+
+/* The test plays the target's end of the connection, and leaves the key with its replica. */
+Test(migrate, keys_that_were_not_confirmed_go_to_the_successor_of_the_target)
+{
+    struct cluster *cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *successor = cluster_replica_of(cluster, target);
+    node_expect(source, "OK", "SET {b}key value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {b}key 0 20000 COPY", node_port(target));
+    struct migration migration = migration_begin(source, "{b}key", 20000);
+    send_replies(migration.target, "+OK\r\n+OK\r\n" ROLE_OF_REPLICA);
+    shutdown(migration.target, SHUT_WR);
+    wait_until(20000, node_in_sync(successor, target));
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
     raw_expect_next(migration.client, "-IOERR error or timeout reading to target instance\r\n");
-    node_expect(node, "value", "GET key");
+    node_expect(source, "0", "DBSIZE");
+    node_expect(successor, "1", "DBSIZE");
     migration_end(&migration);
 }
 

@@ -1,0 +1,77 @@
+#include "server/command/migrate_successor.h"
+
+#include "server/cluster/current_view.h"
+#include "server/config/config.h"
+#include "server/sys/clock.h"
+#include "server/sys/log.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+enum { WAIT_MAX_MS = 10 * 1000, POLL_US = 5000 };
+
+struct node_id migrate_successor_find_target(unsigned slot)
+{
+    const struct cluster_view *view = current_view_hold();
+    uint16_t target = view ? view->migrating_to[slot] : CLUSTER_NO_NODE;
+    struct node_id id = { "" };
+    for (size_t i = 0; target != CLUSTER_NO_NODE && i < view->node_count; i++)
+        if (view->nodes[i].primary == target)
+            id = view->nodes[target].id;
+    current_view_release(view);
+    return id;
+}
+
+/* False: no other node has become the target in time. */
+static bool migrate_successor_await(const struct migrate_target *target,
+    const struct node_id *former, unsigned slot, struct cluster_view_node *successor)
+{
+    int64_t end = clock_monotonic_ms() +
+                  (target->timeout_ms < WAIT_MAX_MS ? target->timeout_ms : WAIT_MAX_MS);
+    while (clock_monotonic_ms() < end && !target->is_cancelled(target->cancel_arg)) {
+        const struct cluster_view *view = current_view_hold();
+        bool is_migrating = view->migrating_to[slot] != CLUSTER_NO_NODE;
+        if (is_migrating)
+            *successor = view->nodes[view->migrating_to[slot]];
+        current_view_release(view);
+        if (!is_migrating || !node_id_equal(&successor->id, former))
+            return is_migrating;
+        usleep(POLL_US);
+    }
+    return false;
+}
+
+/* Moves the items that are restored but not accepted to the front, and returns their number. */
+static size_t migrate_successor_gather(struct migrate_item *items, size_t count)
+{
+    size_t gathered = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct migrate_item item = items[i];
+        if (!item.restored || item.accepted)
+            continue;
+        items[i] = items[gathered];
+        items[gathered++] = item;
+    }
+    return gathered;
+}
+
+void migrate_successor_send(const struct migrate_target *target, const struct node_id *former,
+    unsigned slot, struct migrate_item *items, size_t count)
+{
+    struct cluster_view_node successor;
+    count = migrate_successor_gather(items, count);
+    if (count == 0 || !node_id_is_set(former) ||
+        !migrate_successor_await(target, former, slot, &successor))
+        return;
+    char port[8], failure[MIGRATE_FAILURE_MAX] = "";
+    snprintf(
+        port, sizeof(port), "%u", cluster_view_port(&successor, config_is(CONFIG_TLS_CLUSTER)));
+    struct migrate_target again = *target;
+    again.host = successor.address.ip;
+    again.port = port;
+    again.replace = true; /* only what this MIGRATE has restored */
+    migrate_send(&again, items, count, failure);
+    log_write(LOG_NOTICE,
+        "The target of a MIGRATE was replaced, so %zu keys were sent to its successor %s:%s: %s",
+        count, again.host, port, failure[0] ? failure : "OK");
+}
