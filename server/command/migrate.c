@@ -10,7 +10,7 @@
 #include "common/memory.h"
 #include <limits.h>
 
-enum { DEFAULT_TIMEOUT_MS = 1000 };
+enum { DEFAULT_TIMEOUT_MS = 1000, ELECTION_MS = 2000 };
 
 struct migrate_args {
     bool copy, replace;
@@ -91,6 +91,7 @@ static struct migrate_target migrate_make_target(
         .replace = args->replace,
         .asking = dispatch_is_cluster(),
         .replicated = dispatch_is_cluster() && !args->copy,
+        .failover_ms = config_number(CONFIG_CLUSTER_NODE_TIMEOUT) * 3 / 2 + ELECTION_MS,
         .compress = config_is(CONFIG_RDBCOMPRESSION) };
 }
 

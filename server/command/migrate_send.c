@@ -15,8 +15,7 @@
 enum {
     CHUNK = 64 * 1024, /* bytes that are collected before they are written */
     REPLICA_MS = 1000, /* of one WAIT, at most */
-    WAITS_MAX = 10,
-    ROLE_MAX = 10000, /* elements of a reply to ROLE */
+    ROLE_MAX = 10000,  /* elements of a reply to ROLE */
 };
 
 /* One attempt to send the keys. */
@@ -30,9 +29,7 @@ struct sending {
     bool refused;            /* the other node replied with an error, which is in `failure` */
     bool excluded;           /* that error was for AUTH or SELECT */
     size_t restored;         /* those of the replies that were +OK */
-    unsigned waits;          /* WAITs that were sent */
     bool confirmed;          /* a replica has the keys */
-    bool unconfirmed;        /* none had them in time */
     char *failure;
     const char *doing; /* "writing" or "reading" */
     enum migrate_connection_status status;
@@ -96,10 +93,8 @@ static void migrate_send_ask_replicas(struct sending *sending)
     int half = sending->target->timeout_ms / 2, wait_ms = half < REPLICA_MS ? half : REPLICA_MS;
     char digits[NUMBER_TEXT_MAX];
     struct bytes number = { digits, number_format(digits, wait_ms > 0 ? wait_ms : 1) };
-    if (sending->connection->has_replica) {
+    if (sending->connection->awaits_replica)
         resp_write_command(&sending->out, (struct bytes[]){ BYTES("WAIT"), BYTES("1"), number }, 3);
-        sending->waits++;
-    }
     resp_write_command(&sending->out, (struct bytes[]){ BYTES("ROLE") }, 1);
 }
 
@@ -140,48 +135,67 @@ static bool migrate_send_read_reply(struct sending *sending, bool *success)
     return true;
 }
 
-/* Reads the reply to ROLE. A primary's reply is an array with a list of its replicas, each of which
- * is also an array. No other reply contains that many arrays. A node that has become a replica
- * counts as a broken connection. */
-static bool migrate_send_read_role(struct sending *sending)
+/* Replication offsets from the reply to ROLE. */
+struct role_offsets {
+    int64_t written;      /* by the primary */
+    int64_t acknowledged; /* by the best of its replicas; -1: it has none */
+};
+
+/* A primary's reply is "master", its offset, and the host, port and offset of each replica as three
+ * strings. A node that has become a replica counts as a broken connection. */
+static bool migrate_send_read_role(struct sending *sending, struct role_offsets *offsets)
 {
     char line[MIGRATE_LINE_MAX];
-    int64_t arrays = 0, elements;
+    int64_t strings = 0, number;
+    *offsets = (struct role_offsets){ .acknowledged = -1 };
     for (int64_t read = 0, all = 1; read < all; read++) {
         if (!migrate_send_read_line(sending, line))
             return false;
-        if (line[0] == '$' && !migrate_send_read_line(sending, line))
+        char type = line[0];
+        if (type == '$' && !migrate_send_read_line(sending, line))
             return false;
-        if (line[0] == '*' && number_parse(bytes_of(line + 1), &elements)) {
-            arrays++;
-            all += elements;
-        }
+        bool is_number = type != '\0' && number_parse(bytes_of(line + (type != '$')), &number);
+        if (type == '*' && is_number)
+            all += number < ROLE_MAX ? number : ROLE_MAX;
+        if (type == ':' && is_number)
+            offsets->written = number;
+        if (type == '$' && strings++ % 3 == 0 && is_number && number > offsets->acknowledged)
+            offsets->acknowledged = number;
         if (all > ROLE_MAX || (read == 1 && strcmp(line, "slave") == 0)) {
             sending->status = MIGRATE_CONNECTION_BROKEN;
             return false;
         }
     }
-    sending->connection->has_replica = arrays > 2;
     return true;
 }
 
-/* Waits until a replica of the other node has the keys, or until there is none to wait for. If the
- * other node refuses WAIT or ROLE, the keys are as safe as with Redis. */
+/* Waits until a replica of the other node has the keys. If the node refuses WAIT or ROLE, they are
+ * as safe as with Redis.
+ *
+ * Silent replicas may be on the other side of a partition, and about to be elected. After
+ * `failover_ms` that is ruled out, and so it is if they have never acknowledged anything. Later keys
+ * don't wait for these replicas until one has caught up with this moment. */
 static bool migrate_send_await_replica(struct sending *sending)
 {
+    struct migrate_connection *connection = sending->connection;
+    int64_t end = clock_monotonic_ms() + sending->target->failover_ms;
     for (;;) {
         char line[MIGRATE_LINE_MAX] = "";
-        if (sending->waits > 0 && !migrate_send_read_line(sending, line))
+        struct role_offsets offsets;
+        bool has_waited = connection->awaits_replica;
+        if (has_waited && !migrate_send_read_line(sending, line))
             return false;
         sending->confirmed = line[0] == ':' && line[1] != '0';
-        if (!migrate_send_read_role(sending))
+        if (!migrate_send_read_role(sending, &offsets))
             return false;
-        if (sending->confirmed || line[0] == '-' || !sending->connection->has_replica ||
-            sending->restored == 0)
+        bool is_over = sending->confirmed || line[0] == '-' || sending->restored == 0;
+        bool gives_up =
+            has_waited && !is_over && (offsets.acknowledged == 0 || clock_monotonic_ms() > end);
+        if (gives_up)
+            connection->missed_offset = offsets.written;
+        connection->awaits_replica = !gives_up && offsets.acknowledged >= connection->missed_offset;
+        if (is_over || !connection->awaits_replica)
             return true;
-        sending->unconfirmed = sending->waits == WAITS_MAX;
-        if (sending->unconfirmed)
-            return false;
         migrate_send_ask_replicas(sending);
         if (!migrate_send_flush(sending, 1))
             return false;
@@ -247,12 +261,6 @@ static enum migrate_result migrate_send_attempt(
         items[i].accepted = false; /* it may have failed before its replica got the keys */
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&
              !sending->refused;
-    if (sending->unconfirmed) {
-        snprintf(sending->failure, MIGRATE_FAILURE_MAX,
-            "IOERR no replica of the target instance has confirmed the keys: they are on both "
-            "nodes");
-        return MIGRATE_UNCONFIRMED;
-    }
     char what[64];
     snprintf(what, sizeof(what), "%s to target instance", sending->doing);
     migrate_send_fail(sending, what);

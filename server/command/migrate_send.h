@@ -17,6 +17,7 @@ struct migrate_target {
     bool replace;                /* RESTORE ... REPLACE */
     bool asking;                 /* RESTORE-ASKING */
     bool replicated;             /* a replica must have the keys, too, before they are accepted */
+    int64_t failover_ms;         /* by then, a replica would have replaced a node that is cut off */
     bool compress;               /* rdbcompression */
     /* Whether sending must stop, because the keys may be outdated. It then fails like a timeout. */
     bool (*is_cancelled)(const void *arg);
@@ -39,7 +40,6 @@ enum migrate_result {
     MIGRATE_SENT,
     MIGRATE_REFUSED, /* the other node did not accept some of the keys */
     MIGRATE_BROKEN,  /* it was unreachable, didn't reply to every request, or rejects this client */
-    MIGRATE_UNCONFIRMED, /* it has replicas, but none had the keys in time */
 };
 
 /* Sends the items and sets `asked`, `restored` and `accepted` of each. Keys that have expired meanwhile are not

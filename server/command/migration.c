@@ -343,7 +343,7 @@ static void migration_go_on(void *arg)
 {
     struct migration *migration = arg;
     struct executor *executor = migration->executor;
-    if (migration->result == MIGRATE_BROKEN || migration->result == MIGRATE_UNCONFIRMED)
+    if (migration->result == MIGRATE_BROKEN)
         migration->name_count = 0;
     size_t left = migration->name_count;
     bool ends_piece = migration->piece.count > 0, was_awaited = false;

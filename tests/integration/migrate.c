@@ -1,5 +1,6 @@
 /* MIGRATE between two nodes, and what other clients can do with the keys in the meantime. */
 #include "common/resp.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
@@ -82,15 +83,15 @@ static struct raw *open_and_send(struct node *node, const char *line)
 /* A MIGRATE that can't finish: the test plays the target node, and does not reply. */
 struct migration {
     struct raw *client; /* sent MIGRATE */
-    int listener, target;
+    int port, listener, target;
 };
 
 static struct migration migration_begin(struct node *node, const char *key, int timeout_ms)
 {
-    int port;
-    struct migration migration = { .listener = raw_listen(&port) };
+    struct migration migration = { 0 };
+    migration.listener = raw_listen(&migration.port);
     migration.client = open_and_send(
-        node, scratch_printf("MIGRATE 127.0.0.1 %d %s 0 %d\r\n", port, key, timeout_ms));
+        node, scratch_printf("MIGRATE 127.0.0.1 %d %s 0 %d\r\n", migration.port, key, timeout_ms));
     migration.target = accept(migration.listener, NULL, NULL);
     char first;
     cr_assert_eq(recv(migration.target, &first, 1, MSG_PEEK), 1); /* the keys have been sent */
@@ -616,8 +617,10 @@ static void receive_word(int fd, const char *word)
     }
 }
 
-#define ROLE_OF_PRIMARY                                                                            \
-    "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n0\r\n"
+/* At offset 9, with a replica that has acknowledged the offset ACKED, which is one digit. */
+#define ROLE_WITH(ACKED)                                                                           \
+    "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n" ACKED "\r\n"
+#define ROLE_OF_PRIMARY ROLE_WITH("5")
 #define ROLE_OF_REPLICA "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:7001\r\n$7\r\nconnect\r\n:-1\r\n"
 
 /* Begins to move a key to a primary with a replica, up to the moment in which only the primary has
@@ -639,27 +642,53 @@ Test(migrate, keeps_keys_until_a_replica_of_the_target_has_them)
     struct node *node = node_start_owner("");
     static const struct {
         const char *replies; /* to WAIT and ROLE */
-        int times;
         bool is_moved;
     } cases[] = {
-        { ":1\r\n" ROLE_OF_PRIMARY, 1, true },
-        { ":0\r\n" ROLE_OF_PRIMARY ":1\r\n" ROLE_OF_PRIMARY, 1, true },
-        { ":1\r\n", 1, true },
-        { ":0\r\n*3\r\n$6\r\nmaster\r\n:9\r\n*0\r\n", 1, true },
-        { "-NOPERM\r\n" ROLE_OF_PRIMARY, 1, true },
-        { "", 0, false },
-        { ":0\r\n" ROLE_OF_PRIMARY, 10, false },
-        { "-ERR WAIT cannot be used with replica instances\r\n" ROLE_OF_REPLICA, 1, false },
+        { ":1\r\n" ROLE_OF_PRIMARY, true },
+        { ":0\r\n" ROLE_OF_PRIMARY ":1\r\n" ROLE_OF_PRIMARY, true },
+        { ":1\r\n", true },
+        { ":0\r\n*3\r\n$6\r\nmaster\r\n:9\r\n*0\r\n", true },
+        { "-NOPERM\r\n" ROLE_OF_PRIMARY, true },
+        { "", false },
+        { ":0\r\n" ROLE_OF_PRIMARY, false },
+        { ":0\r\n" ROLE_WITH("0"), true }, /* it is still loading its snapshot */
+        { "-ERR WAIT cannot be used with replica instances\r\n" ROLE_OF_REPLICA, false },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct migration migration = begin_to_move_to_a_primary(node);
-        for (int time = 0; time < cases[i].times; time++)
-            send_replies(migration.target, cases[i].replies);
+        send_replies(migration.target, cases[i].replies);
         shutdown(migration.target, SHUT_WR);
         cr_assert_gt(raw_read_reply(migration.client, (int)wait_limit(10000)).len, 0);
         cr_expect_eq(node_integer(node, "EXISTS key"), !cases[i].is_moved, "case %zu", i);
         migration_end(&migration);
     }
+}
+
+/* To give up would leave the key on both nodes, so that a client's DEL could be undone. */
+Test(migrate, continues_without_a_silent_replica_until_that_has_caught_up, CASE_TEST)
+{
+    struct node *node = node_start_owner("");
+    struct migration migration = begin_to_move_to_a_primary(node);
+    while (node_integer(node, "EXISTS key") == 1) {
+        char request[256];
+        send_replies(migration.target, ":0\r\n" ROLE_OF_PRIMARY);
+        wait_until(20000, recv(migration.target, request, sizeof(request), MSG_DONTWAIT) > 0 ||
+                              node_integer(node, "EXISTS key") == 0);
+    }
+    raw_expect_next(migration.client, "+OK\r\n");
+    for (int has_caught_up = 0; has_caught_up < 2; has_caught_up++) {
+        node_expect(node, "OK", "SET key value");
+        cr_assert(raw_send_text(migration.client,
+            scratch_printf("MIGRATE 127.0.0.1 %d key 0 10000\r\n", migration.port)));
+        receive_word(migration.target, "ROLE");
+        send_replies(
+            migration.target, has_caught_up ? "+OK\r\n" ROLE_WITH("9") : "+OK\r\n" ROLE_OF_PRIMARY);
+        if (has_caught_up)
+            receive_word(migration.target, "WAIT");
+        else
+            raw_expect_next(migration.client, "+OK\r\n");
+    }
+    migration_end(&migration);
 }
 
 /* The test plays the target's end of the connection, and leaves the key with its replica. */
