@@ -429,6 +429,25 @@ static bool guard_check_overwrite(
     return guard_check_holder(model, request, error);
 }
 
+/* A replica of a primary that is down can be elected without any of its data. A node that is a
+ * primary itself refuses CLUSTER REPLICATE while it has keys. */
+static bool guard_check_follow(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    const struct model_node *node = model->nodes[request->node],
+                            *peer = model->nodes[request->peer];
+    struct finding_text name = finding_node_name(model, request->peer);
+    if (model_node_is_lost(peer))
+        return error_set(error, "%s %s, so a new replica could take over without its keys",
+            name.text, finding_node_state(peer).text);
+    if (peer->contact != MODEL_ANSWERED)
+        return model_node_fail(peer, error);
+    if (peer->replica)
+        return error_set(error, "%s is no longer a primary", name.text);
+    return (!node->replica && node->slot_count == 0) ||
+           guard_check_overwrite(model, request, error);
+}
+
 /* --- failovers --- */
 
 /* While the primary is running, its documents can still be saved. */
@@ -567,6 +586,8 @@ bool guard_permits(
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)
         return guard_check_overwrite(model, request, error);
+    if (request->action == GUARD_FOLLOW)
+        return guard_check_follow(model, request, error);
     if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&

@@ -9,6 +9,7 @@
 enum guard_action {
     GUARD_DISCARD,   /* the node is reset, removed or restarted: its keys may be gone afterwards */
     GUARD_OVERWRITE, /* the node's keys are replaced by those of the peer */
+    GUARD_FOLLOW,    /* the node becomes a replica of the peer */
     GUARD_HAND_OVER, /* the peer, a primary, hands its slots over to the node, its replica */
     GUARD_TAKE_OVER, /* the node takes over from the peer without the peer's consent */
     GUARD_MOVE,      /* the node receives slots from the shard of the peer */

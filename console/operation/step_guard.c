@@ -19,7 +19,7 @@ static const struct {
     [PLAN_RESET] = { true, GUARD_DISCARD },
     [PLAN_FORGET] = { true, GUARD_DISCARD },
     [PLAN_EMPTY] = { true, GUARD_OVERWRITE },
-    [PLAN_REPLICATE] = { true, GUARD_OVERWRITE },
+    [PLAN_REPLICATE] = { true, GUARD_FOLLOW },
     [PLAN_LOGIN] = { true, GUARD_OVERWRITE }, /* the replica synchronizes afterwards */
     [PLAN_FAILOVER_STEP] = { true, GUARD_TAKE_OVER },
     [PLAN_MOVE] = { true, GUARD_MOVE },
@@ -62,11 +62,8 @@ static bool step_guard_is_needed(const struct operation *operation)
     if (step->kind == PLAN_MOVE)
         return step_guard_is_risky_move(operation, operation->step);
     int node = step_guard_find(operation, step->node);
-    bool creates = operation->plan.kind == PLAN_CREATE;
-    if (node == MODEL_NOBODY)
-        return !creates;
-    return operation->options.model->nodes[node]->replica ||
-           step_guard_adds_replica(operation, step) || (step->kind != PLAN_REPLICATE && !creates);
+    return operation->plan.kind != PLAN_CREATE ||
+           (node != MODEL_NOBODY && operation->options.model->nodes[node]->replica);
 }
 
 /* Nodes that are lost already aren't waited for: each could take the whole time limit. The
@@ -108,9 +105,8 @@ static bool step_guard_permits(
             step_node_name(operation, request.node == MODEL_NOBODY ? step->node : step->peer));
     if (step_guard_adds_replica(operation, step)) {
         struct model_node *const *nodes = operation->options.model->nodes;
-        if (!nodes[request.node]->replica)
-            return true;
-        if (nodes[request.node]->shard != nodes[request.peer]->shard)
+        if (nodes[request.node]->replica &&
+            nodes[request.node]->shard != nodes[request.peer]->shard)
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }

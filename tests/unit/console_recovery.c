@@ -748,6 +748,12 @@ Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
     }
 }
 
+Test(console_recovery, a_replica_is_not_moved_to_a_primary_that_is_down)
+{
+    fake_cluster_silence(model, 7002);
+    expect_guard((struct guard_request){ GUARD_FOLLOW, 7005, 7002 }, "take over without its keys");
+}
+
 /* 7006 has come back without its nodes.conf. */
 Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_its_writes)
 {
