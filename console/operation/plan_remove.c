@@ -19,8 +19,8 @@ static bool plan_remove_check(const struct model *model, int index, struct error
         if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &node->id) &&
             model->nodes[i]->address.port != 0) {
             return error_set(error,
-                "%s is a replica of %s: remove it first, or give it another primary with CLUSTER "
-                "REPLICATE",
+                "%s is a replica of %s: remove it first; slotctl add can then attach it to another "
+                "shard",
                 model_node_name(model, (int)i, replica, sizeof replica), name);
         }
     }
