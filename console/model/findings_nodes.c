@@ -98,18 +98,26 @@ static void findings_advise_saving_first(
 }
 
 /* A Valkey node that was receiving slots when it failed can claim them with a new epoch when it
- * returns, and with them all its former slots. Once the move has ended, only its nodes.conf shows
- * that. */
+ * returns, and with them all its former slots. A Redis node without slots doesn't notice that it
+ * has been replaced, and continues to import. Once the move has ended, only its nodes.conf shows
+ * either. */
 static void findings_advise_return(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
     struct finding_text usual = recovery_advise_return(model, index);
-    if (entry != NULL && !node->replica && recovery_may_run_valkey(model, node))
-        finding_advise(finding,
+    const char *danger = NULL;
+    if (recovery_may_run(model, node, "valkey"))
+        danger =
             "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
-            "Valkey can then claim these slots, and other nodes delete newer keys. Keep its files, "
-            "run %s remove %s, and add an empty node instead. Otherwise, %s",
-            finding_command(model, entry).text, finding->name, usual.text);
+            "Valkey can then claim these slots, and other nodes delete newer keys";
+    else if (recovery_may_run(model, node, "redis"))
+        danger =
+            "if it was receiving its first slot when it failed, don't start it with its "
+            "nodes.conf: it would remain a primary, and fix would bring back deleted keys from it";
+    if (entry != NULL && !node->replica && danger != NULL)
+        finding_advise(finding,
+            "%s. Keep its files, run %s remove %s, and add an empty node instead. Otherwise, %s",
+            danger, finding_command(model, entry).text, finding->name, usual.text);
     else
         finding_advise(finding, "%s", usual.text);
 }

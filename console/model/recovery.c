@@ -53,14 +53,15 @@ struct model_last_seen recovery_last_known(const struct model_node *node)
     return known;
 }
 
-bool recovery_may_run_valkey(const struct model *model, const struct model_node *node)
+bool recovery_may_run(const struct model *model, const struct model_node *node, const char *program)
 {
+    size_t len = strlen(program);
     if (node->figures_at != 0)
-        return model_node_deletes_strays(node);
+        return strncmp(node->figures.version, program, len) == 0;
     if (node->last_seen.wall != 0)
-        return strncmp(node->last_seen.version, "valkey ", 7) == 0;
+        return strncmp(node->last_seen.version, program, len) == 0;
     for (size_t i = 0; i < model->node_count; i++)
-        if (model_node_deletes_strays(model->nodes[i]))
+        if (strncmp(model->nodes[i]->figures.version, program, len) == 0)
             return true;
     return false;
 }

@@ -60,9 +60,10 @@ int recovery_find_successor(const struct model *model, int primary);
 int64_t recovery_count_strays(const struct model *model, int replica);
 /* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
 struct model_last_seen recovery_last_known(const struct model_node *node);
-/* Whether a node that doesn't answer runs Valkey. One that was never seen may run what any other
- * node does. */
-bool recovery_may_run_valkey(const struct model *model, const struct model_node *node);
+/* Whether a node that doesn't answer runs this program, "redis" or "valkey". One that was never
+ * seen may run what any other node does. */
+bool recovery_may_run(
+    const struct model *model, const struct model_node *node, const char *program);
 /* Whether these are fewer than half of the keys without an expiry that the lost primary had when it
  * was last seen. */
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys);

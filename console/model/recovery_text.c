@@ -121,7 +121,7 @@ struct finding_text recovery_describe_loss(
 static bool recovery_start_deletes_strays(const struct model *model, const struct model_node *node)
 {
     return !node->replica && recovery_disk_of(node) != RECOVERY_DISK_EMPTY &&
-           recovery_may_run_valkey(model, node);
+           recovery_may_run(model, node, "valkey");
 }
 
 /* CONFIG SET may have enabled the append-only file after the node started, in

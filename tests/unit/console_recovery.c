@@ -1376,19 +1376,23 @@ Test(console_recovery, the_keys_of_a_shard_without_open_slots_are_saved_but_not_
     cr_expect(strstr(advice, "run SAVE on 7005"), "%s", advice);
 }
 
-Test(console_recovery, a_replaced_valkey_primary_may_claim_slots_when_it_returns)
+Test(console_recovery, a_replaced_primary_of_redis_or_valkey_may_do_harm_when_it_returns)
 {
-    for (int i = 0; i < 4; i++) {
-        bool is_valkey = i & 1, was_seen = i & 2;
+    static const char *const advice_for_server[] = { "start it again", "its first slot",
+        "Valkey can then claim" };
+    for (int i = 0; i < 6; i++) {
+        int server = i / 2;
+        bool was_seen = i & 1;
         teardown();
         model = model_build_new();
         fake_cluster_create(model, "0-5460 10923-16383", "");
-        say(was_seen ? 7003 : 7002, scratch_printf("%s\r\n", servers[1 + is_valkey]));
+        say(was_seen ? 7003 : 7002, scratch_printf("%s\r\n", servers[server]));
         if (!was_seen)
             model->nodes[fake_cluster_find(model, 7003)]->figures_at = 0;
         fake_cluster_silence(model, 7003);
         const char *advice = fake_cluster_finding(model, "node-down")->advice;
-        cr_expect_eq(strstr(advice, "remove 7003") != NULL, is_valkey, "%s", advice);
+        cr_expect_eq(strstr(advice, "remove 7003") != NULL, server > 0, "%s", advice);
+        cr_expect(strstr(advice, advice_for_server[server]), "%s", advice);
     }
 }
 
