@@ -50,7 +50,8 @@ static void findings_advise_removal(
 
 /* A primary without slots has keys if it was receiving its first slot. While that slot is open,
  * clients are sent to its shard, so it is recovered like one with slots, except that no replica is
- * elected. Returns whether that is the case. */
+ * elected. Returns whether that is the case. It may also have had slots that were given to other
+ * nodes while it was down, and then becomes a replica when it is started. */
 static bool findings_advise_on_target(struct finding *finding, const struct model *model, int index)
 {
     bool is_target = false;
@@ -64,7 +65,15 @@ static bool findings_advise_on_target(struct finding *finding, const struct mode
         text_print(command, sizeof command, "%s failover %s --takeover",
             finding_command(model, model->nodes[recovery.replica]).text,
             finding_node_name(model, recovery.replica).text);
-    recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
+    size_t len = 0;
+    if (!recovery.takes_over && recovery.disk != RECOVERY_DISK_EMPTY)
+        len = text_print(finding->advice, sizeof finding->advice,
+            "first copy its files: if it had slots that other nodes own now, it can delete all its "
+            "keys when it starts. If keys are missing after the repair, slotctl restore FILE "
+            "--missing restores them from an RDB file; for an append-only file, start a standalone "
+            "server with it, and SAVE one there. Once you have the copies, ");
+    recovery_advise(
+        model, index, &recovery, command, finding->advice + len, sizeof finding->advice - len);
     return true;
 }
 

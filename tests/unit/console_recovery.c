@@ -1361,6 +1361,19 @@ Test(console_recovery, a_lost_target_without_slots_is_not_just_started_again)
     cr_expect_null(strstr(error.text, "REPLICATE"), "%s", error.text);
 }
 
+/* Its own slots may have been given to other nodes while it was down. */
+Test(console_recovery, the_files_of_a_lost_target_are_copied_before_it_is_started)
+{
+    teardown();
+    model = model_build_new();
+    fake_cluster_create(
+        model, scratch_printf("0-5460 10923-16383 [0->-%s]", fake_cluster_id(2)), "");
+    fake_cluster_silence(model, 7003);
+    const char *advice = fake_cluster_finding(model, "node-down")->advice;
+    cr_expect_eq(strstr(advice, "first copy its files"), advice, "%s", advice);
+    cr_expect(strstr(advice, "start 7003 again"), "%s", advice);
+}
+
 /* The primary may have been drained while its replica was down, or it may have been the target of
  * a move that no node reports any more. */
 Test(console_recovery, the_keys_of_a_shard_without_open_slots_are_saved_but_not_promoted)
