@@ -294,8 +294,8 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     struct finding_text name = finding_node_name(model, index);
     int primary = guard_primary_of(model, index);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count == 0 &&
-        model_node_is_lost(node))
-        return true; /* it is only forgotten, and no slot needs its keys */
+        (model_node_is_lost(node) || recovery_find(model, primary, index).copy == RECOVERY_NO_COPY))
+        return true; /* it is only forgotten and no slot needs its keys, or it has none */
     if (node->slot_count == 0)
         return (node->replica ? guard_check_replica(model, index, error)
                               : guard_check_idle_primary(model, index, error)) &&
@@ -550,6 +550,13 @@ static bool guard_check_take_over(
         return error_set(error, "%s: choose %s. %s", loss.text,
             finding_node_name(model, best.replica).text,
             recovery_describe_copy(model, primary, &best).text);
+    if (recovery.copy < request->copy && recovery.copy == RECOVERY_NO_COPY &&
+        model->nodes[primary]->slot_count == 0)
+        return error_set(error,
+            "%s, and %s has no slots, so there is nothing to take over. If it is gone for good, "
+            "run slotctl remove %s",
+            recovery_describe_copy(model, primary, &recovery).text,
+            finding_node_name(model, primary).text, finding_node_name(model, primary).text);
     if (recovery.copy < request->copy)
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,

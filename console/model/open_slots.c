@@ -7,7 +7,7 @@
  * primary is the slot's own source. */
 #include "console/model/open_slots.h"
 
-#include "console/model/model.h"
+#include "console/model/recovery.h"
 
 int open_slots_named_target(const struct model_slot *slot)
 {
@@ -71,5 +71,6 @@ int open_slots_successor(const struct model *model, unsigned slot)
     int primary = open_slots_lost_target(model, slot);
     if (primary == MODEL_NOBODY)
         return MODEL_NOBODY;
-    return model_best_replica(model, model->nodes[primary]);
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    return recovery.copy != RECOVERY_NO_COPY ? recovery.replica : MODEL_NOBODY;
 }

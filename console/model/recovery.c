@@ -111,7 +111,7 @@ static bool recovery_may_be_overwritten(
 
 /* A replica deletes its keys before it loads those of its primary, and the load may fail. So an
  * empty replica counts as a copy only if it was connected to the end, which means that the shard is
- * empty. */
+ * empty. A shard without slots has nothing but its keys for a replica to take over. */
 static enum recovery_copy recovery_copy_of(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
@@ -124,7 +124,8 @@ static enum recovery_copy recovery_copy_of(
         return RECOVERY_OLD_COPY;
     to_the_end &= !recovery_may_be_overwritten(primary, replica);
     if (model_has_other_data(model, replica) ||
-        (figures->keys <= 0 && (!to_the_end || primary->figures.keys > 0)))
+        (figures->keys <= 0 &&
+            (!to_the_end || primary->figures.keys > 0 || primary->slot_count == 0)))
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
     lacks |= recovery_is_behind(model, primary, replica);

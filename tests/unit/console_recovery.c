@@ -1374,6 +1374,28 @@ Test(console_recovery, the_files_of_a_lost_target_are_copied_before_it_is_starte
     cr_expect(strstr(advice, "start 7003 again"), "%s", advice);
 }
 
+Test(console_recovery, a_lost_target_with_empty_replicas_can_be_given_up)
+{
+    for (int connected = 0; connected < 2; connected++) {
+        struct plan plan;
+        struct error error;
+        import_first_slot();
+        say(7001, "master_repl_offset:100\r\n");
+        say(7004, "role:slave\r\nmaster_link_status:down\r\n");
+        set_replica(0, connected ? "master_link_down_since_seconds:1" : "");
+        fake_cluster_silence(model, 7001);
+        int replica = fake_cluster_find(model, 7005);
+        expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
+            &error, "slotctl remove 7001");
+        const struct finding *open = fake_cluster_finding(model, "slots-open");
+        expect_plan_refused(plan_repair(model, open, NULL, &plan, &error), &error, "only copy");
+        cr_assert(plan_repair(model, open, &(struct plan_loss){ open->slots }, &plan, &error), "%s",
+            error.text);
+        plan_free(&plan);
+        expect_guard((struct guard_request){ GUARD_DISCARD, 7005, 7001 }, NULL);
+    }
+}
+
 /* The primary may have been drained while its replica was down, or it may have been the target of
  * a move that no node reports any more. */
 Test(console_recovery, the_keys_of_a_shard_without_open_slots_are_saved_but_not_promoted)
