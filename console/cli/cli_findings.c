@@ -44,7 +44,8 @@ static bool cli_findings_awaits_growth(const struct model *model, const struct m
     bool counts =
         figures->slow_fsyncs > 0 ||
         (figures->noreplicas_errors > 0 && permission_is_refused(node, PERMISSION_CONFIG)) ||
-        (figures->connections_rejected > 0 && 2 * figures->clients >= figures->clients_max);
+        (figures->connections_rejected > 0 &&
+            2 * model_node_count_connections(node) >= figures->clients_max);
     return counts && node->contact == MODEL_ANSWERED &&
            (node->figures_at - node->earlier_at[0] < GROWTH_MS ||
                node->figures_at >= model->merged_at);

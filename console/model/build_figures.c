@@ -24,6 +24,7 @@ static const struct {
     { "mem_not_counted_for_evict", offsetof(struct model_figures, not_evictable) },
     { "number_of_libraries", offsetof(struct model_figures, libraries) },
     { "connected_clients", offsetof(struct model_figures, clients) },
+    { "cluster_connections", offsetof(struct model_figures, bus_connections) },
     { "maxclients", offsetof(struct model_figures, clients_max) },
     { "rejected_connections", offsetof(struct model_figures, connections_rejected) },
     { "total_connections_received", offsetof(struct model_figures, connections_total) },

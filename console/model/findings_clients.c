@@ -34,7 +34,8 @@ static void findings_find_many_clients(
         const struct model_figures *figures = &node->figures;
         int64_t rejected = finding_growth(
             node, figures->connections_rejected, node->earlier[0].connections_rejected);
-        bool many = figures->clients * 100 >= figures->clients_max * NEARLY_PERCENT;
+        int64_t connections = model_node_count_connections(node);
+        bool many = connections * 100 >= figures->clients_max * NEARLY_PERCENT;
         if (node->contact == MODEL_CLIENTS_FULL)
             findings_add_full(row, model, findings, i);
         /* Redis also counts clients that abort their TLS handshake as rejected. */
@@ -43,7 +44,7 @@ static void findings_find_many_clients(
         struct finding *finding = finding_add(findings, row, model, i,
             "%s %s clients: %lld are connected, and maxclients is %lld",
             finding_node_name(model, i).text, rejected > 0 ? "rejects" : "will soon reject",
-            (long long)figures->clients, (long long)figures->clients_max);
+            (long long)connections, (long long)figures->clients_max);
         if (recovery_is_shielded_by_maxclients(model, i)) {
             finding_advise(finding, "raise maxclients, or close some client connections");
             recovery_advise_backup_first(finding, model, i);

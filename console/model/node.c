@@ -81,6 +81,15 @@ bool model_node_is_slotd(const struct model_node *node)
     return strncmp(node->figures.version, "slotd ", 6) == 0;
 }
 
+/* Redis and Valkey also count the connections of the cluster bus. */
+int64_t model_node_count_connections(const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    bool counts_bus = figures->bus_connections > 0 && !model_node_is_slotd(node);
+    return figures->clients + (figures->replicas > 0 ? figures->replicas : 0) +
+           (counts_bus ? figures->bus_connections : 0);
+}
+
 bool model_node_may_have_json(const struct model_node *node)
 {
     enum model_json json = node->figures.json;

@@ -85,6 +85,7 @@ struct model_figures {
     int64_t not_evictable;                               /* bytes that don't count toward max */
     int64_t client_memory, replica_memory;               /* bytes of their buffers */
     int64_t clients, clients_max, connections_total, connections_rejected;
+    int64_t bus_connections;
     int64_t commands_total; /* sent by clients; excludes those from a primary */
     int64_t hits, misses, evicted;
     int64_t offset;        /* replication offset; of a replica, how much it has processed */
@@ -321,6 +322,8 @@ bool model_node_fail(const struct model_node *node, struct error *error);
 bool model_node_is_serving(const struct model_node *node);
 /* What the node writes to disk by itself. An incomplete append-only file doesn't count. */
 enum model_saving model_node_saving(const struct model_node *node);
+/* How many connections count toward its maxclients. */
+int64_t model_node_count_connections(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,

@@ -140,6 +140,20 @@ Test(console_findings, a_restarted_node_explains_nothing)
     cr_expect_eq(model->findings.warnings, warnings + 2);
 }
 
+Test(console_findings, bus_connections_count_toward_maxclients_except_in_slotd)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (int is_slotd = 0; is_slotd < 2; is_slotd++) {
+        const char *info =
+            scratch_printf("%s_version:7.0.15\r\nconnected_clients:29\r\n"
+                           "connected_slaves:1\r\ncluster_connections:10\r\nmaxclients:40\r\n",
+                is_slotd ? "slotd" : "redis");
+        model_build_info(model, fake_cluster_find(model, 7002), bytes_of(info), 1000);
+        fake_cluster_update(model);
+        cr_expect_eq(fake_cluster_finding(model, "clients-nearly-full") == NULL, is_slotd);
+    }
+}
+
 /* Its primary waits some seconds for more replicas, and only it says so. */
 Test(console_findings, a_replica_may_wait_for_its_full_sync)
 {
