@@ -6,7 +6,6 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
-#include "console/operation/plan_repair.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -152,7 +151,7 @@ static json_t *operation_about_continue(const struct plan *plan)
     }
     if (plan->kind == PLAN_REBALANCE)
         json_array_append_new(lines, json_string("fix slots-open"));
-    if (plan_repair_copies_again(plan))
+    if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
         json_array_append_new(lines, operation_about_return_replica(plan));
     plan_write_command(plan, &line);
     json_array_append_new(lines, operation_about_buffer(&line));

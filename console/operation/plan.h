@@ -60,17 +60,17 @@ enum plan_step_kind {
     PLAN_ROLL_BACK,     /* slots that node is migrating stay there: their target is gone */
     PLAN_MOVE,          /* slots move from peer to node */
     PLAN_FAILOVER_STEP, /* node takes over from peer */
-    PLAN_RESET,  /* node forgets all others, and a replica its data; it follows peer next, if any */
-    PLAN_NEW_ID, /* node, which knows no others and has no keys, gets a new ID */
-    PLAN_EMPTY,  /* node, which knows no others, gives up its slots and keys; peer has them */
-    PLAN_FORGET, /* all others forget node */
-    PLAN_CLAIM,  /* node becomes the owner of slots, with a new config epoch */
-    PLAN_GIVE_UP,       /* node no longer owns slots, but peer does; it keeps their keys */
-    PLAN_REVEAL,        /* node imports from peer those of the slots in which it has hidden keys */
-    PLAN_BUMP_EPOCH,    /* node gets a new config epoch, the highest */
-    PLAN_WAIT_OK,       /* wait until all nodes say cluster_state:ok */
-    PLAN_UNPAUSE,       /* node ends the pause of its clients */
-    PLAN_KILL_SCRIPT,   /* node ends the script that it runs */
+    PLAN_RESET,         /* node forgets all others, and a replica its data */
+    PLAN_NEW_ID,        /* node, which knows no others and has no keys, gets a new ID */
+    PLAN_EMPTY,       /* node, which knows no others, gives up its slots and keys; peer has them */
+    PLAN_FORGET,      /* all others forget node */
+    PLAN_CLAIM,       /* node becomes the owner of slots, with a new config epoch */
+    PLAN_GIVE_UP,     /* node no longer owns slots, but peer does; it keeps their keys */
+    PLAN_REVEAL,      /* node imports from peer those of the slots in which it has hidden keys */
+    PLAN_BUMP_EPOCH,  /* node gets a new config epoch, the highest */
+    PLAN_WAIT_OK,     /* wait until all nodes say cluster_state:ok */
+    PLAN_UNPAUSE,     /* node ends the pause of its clients */
+    PLAN_KILL_SCRIPT, /* node ends the script that it runs */
     PLAN_KILL_FUNCTION, /* the same for a function */
     PLAN_SAVE,          /* node writes an RDB file */
     PLAN_SET,           /* all nodes of the plan get this value of this directive */

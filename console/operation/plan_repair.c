@@ -783,32 +783,22 @@ static unsigned plan_repair_count_slots(const struct plan_step *step)
     return step->slots != NULL ? slot_set_count(step->slots) : 0;
 }
 
-/* Whether the step only waits, or prepares a replica for its new primary. */
-static bool plan_repair_is_minor(const struct plan *plan, size_t index)
-{
-    enum plan_step_kind kind = plan->steps[index].kind;
-    return kind == PLAN_AGREE || kind == PLAN_SYNC || kind == PLAN_RESET ||
-           (index > 0 && plan->steps[index - 1].kind == PLAN_RESET);
-}
-
 /* Names the step with the most slots. */
 static void plan_repair_write_summary(const struct plan *plan, struct buffer *out)
 {
     size_t most = 0, more = 0;
-    if (plan_repair_copies_again(plan)) {
+    if (plan->step_count > 0 && plan->steps[0].kind == PLAN_RESET) { /* see plan_repair_copy */
         plan_text_write_node(plan, plan->steps[0].node, out);
         buffer_append_text(out, " copies all data of ");
         plan_text_write_node(plan, plan->steps[1].peer, out);
         buffer_append_text(out, " again");
         return;
     }
-    for (size_t i = 0; i < plan->step_count; i++) {
-        if (plan_repair_is_minor(plan, i))
-            continue;
-        if (more++ == 0 ||
-            plan_repair_count_slots(&plan->steps[i]) > plan_repair_count_slots(&plan->steps[most]))
+    for (size_t i = 0; i < plan->step_count; i++)
+        more += plan->steps[i].kind != PLAN_AGREE && plan->steps[i].kind != PLAN_SYNC;
+    for (size_t i = 1; i < plan->step_count; i++)
+        if (plan_repair_count_slots(&plan->steps[i]) > plan_repair_count_slots(&plan->steps[most]))
             most = i;
-    }
     plan_write_step(plan, most, out);
     if (more > 1)
         buffer_printf(out, ", and %zu more step%s", more - 1, more == 2 ? "" : "s");

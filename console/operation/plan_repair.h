@@ -34,8 +34,6 @@ bool plan_repair_backlog(const struct repair *repair);
 
 bool plan_repair_replica(const struct repair *repair);
 bool plan_repair_copy(const struct repair *repair);
-/* Whether that function has made the plan. */
-bool plan_repair_copies_again(const struct plan *plan);
 bool plan_repair_login(const struct repair *repair);
 
 /* --- load and memory --- */

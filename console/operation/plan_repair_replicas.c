@@ -7,31 +7,18 @@
 #include "console/operation/plan_repair.h"
 #include <string.h>
 
-/* Adds the steps with which a replica deletes its data, and joins the cluster again as an empty
- * primary. Both are indexes in the plan. */
-static void plan_repair_empty_replica(struct plan *plan, int node, int peer)
-{
-    plan_add_step(plan, PLAN_RESET, node, peer);
-    plan_add_step(plan, PLAN_MEET, node, peer);
-    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
-}
-
-/* Adds the steps that reassign a replica to another primary. All are indexes in the model. Redis
- * and Valkey count the time with the old primary as a recent connection, so unless the replica is
- * reset first, it can be elected before it has any keys of its new shard. */
+/* Adds the steps that reassign a replica to another primary. All are indexes in the model. */
 static void plan_repair_hand_replica(const struct repair *repair, int replica, int primary)
 {
     struct plan *plan = repair->plan;
     int node = plan_add_node(plan, repair->model, replica);
     int peer = plan_add_node(plan, repair->model, primary);
-    if (!model_node_is_slotd(repair->model->nodes[replica])) {
-        plan_repair_empty_replica(plan, node, peer);
-        plan_note(plan,
-            "%s rejoins as an empty node, so that it can't take over before it has the data",
-            plan->nodes[node].name);
-    }
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     plan_add_step(plan, PLAN_SYNC, node, peer);
+    if (!model_node_is_slotd(repair->model->nodes[replica]))
+        plan_note(plan,
+            "if %s fails during the copy, %s can take over without its keys: make a backup first",
+            plan->nodes[peer].name, plan->nodes[node].name);
     struct finding_text risk = replica_json_describe(repair->model, replica, primary);
     if (risk.text[0] != '\0')
         plan_note(plan, "note: %s", risk.text);
@@ -88,18 +75,15 @@ bool plan_repair_copy(const struct repair *repair)
         return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
     int primary = model_find_id(model, &model->nodes[replica]->primary);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
-    plan_repair_empty_replica(plan, node, peer);
+    plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
+    plan_add_step(plan, PLAN_MEET, node, peer);
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     plan_add_step(plan, PLAN_SYNC, node, peer);
     plan_note(plan, "until the data is copied, %s can't take over",
         finding_node_name(model, replica).text);
     plan_note_needed_replica(plan, model, replica);
     return true;
-}
-
-bool plan_repair_copies_again(const struct plan *plan)
-{
-    return plan->kind == PLAN_REPAIR && strcmp(plan->finding, "replica-incomplete") == 0;
 }
 
 bool plan_repair_login(const struct repair *repair)

@@ -110,11 +110,6 @@ static bool step_guard_permits(
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }
-    if (!guard_permits(operation->options.model, &request, error))
-        return false;
-    if (step->kind != PLAN_RESET || step->peer == PLAN_NO_NODE)
-        return true;
-    request.action = GUARD_FOLLOW; /* no replica is emptied for a primary that it can't follow */
     return guard_permits(operation->options.model, &request, error);
 }
 

@@ -10,7 +10,6 @@
 #include "console/model/permission.h"
 #include "console/model/ping_sample.h"
 #include "console/operation/plan.h"
-#include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -41,7 +40,7 @@ Test(console_findings, name_primaries_without_replicas)
     struct plan plan;
     struct error error;
     cr_assert(plan_repair(model, finding, NULL, &plan, &error), "7001 has two: %s", error.text);
-    expect_plan_summary(&plan, "A 7004 becomes a replica of B 7002");
+    cr_expect_eq(plan.steps[0].kind, PLAN_REPLICATE);
     plan_free(&plan);
 
     fake_cluster_silence(model, 7005);

@@ -121,32 +121,6 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7002 would refuse writes");
 }
 
-/* 7001 has two replicas, 7002 none. */
-Test(console_repairs, a_replica_is_reset_before_it_moves_to_another_shard)
-{
-    static const struct {
-        const char *version;
-        enum plan_step_kind first;
-    } cases[] = {
-        { "redis 7.0.15", PLAN_RESET },
-        { "valkey 9.1.0", PLAN_RESET },
-        { "slotd 0.1.0", PLAN_REPLICATE },
-    };
-    fake_cluster_create(model, "0-5460", "10923-16383");
-    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
-        struct plan plan;
-        struct error error;
-        for (int port = 7001; port <= 7005; port++)
-            strcpy(model->nodes[fake_cluster_find(model, port)]->figures.version, cases[c].version);
-        cr_assert(
-            plan_repair(model, fake_cluster_finding(model, "no-replica"), NULL, &plan, &error),
-            "%s", error.text);
-        cr_expect_eq(plan.steps[0].kind, cases[c].first, "%s", cases[c].version);
-        expect_plan_summary(&plan, "A 7004 becomes a replica of B 7002");
-        plan_free(&plan);
-    }
-}
-
 /* Another user may be removing it right now. */
 Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
 {
