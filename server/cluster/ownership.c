@@ -3,7 +3,8 @@
  * details:
  *
  *   - A slot that this node imports may get another owner: a replica that has replaced it. Then the
- *     import continues from there.
+ *     import continues from there. But if the claim comes from the primary that this node has
+ *     replaced, that one had ended the import, and this node takes the slot.
  *   - A slot that its owner no longer claims ("unclaimed") keeps that owner here, so that clients
  *     are redirected and do not get an error. But any claim wins it, whatever the epoch; this node
  *     does not tell others about it; and a replica that replaces the owner does not get it. The
@@ -179,6 +180,18 @@ struct losses {
     bool has_leftovers;
 };
 
+/* Whether this node has replaced the claimer, which ended this import just before it failed. It may
+ * seem to have left the shard, because it no longer claims the shard's other slots. */
+static bool ownership_is_import_of_predecessor(const struct cluster *cluster,
+    const struct cluster_node *claimer, uint64_t epoch, unsigned slot)
+{
+    const struct cluster_node *source = cluster->slots.importing_from[slot];
+    return node_is_primary(cluster->myself) && epoch < cluster->myself->config_epoch &&
+           source != NULL && source != claimer && node_id_is_set(&claimer->shard_id) &&
+           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id) &&
+           !slot_set_has(&cluster->slots.leftovers, slot);
+}
+
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,
     uint64_t epoch, unsigned slot, struct losses *losses)
 {
@@ -192,6 +205,13 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     if (owner != NULL && owner->config_epoch >= epoch && !slot_set_has(&slots->unclaimed, slot)) {
         if (owner == myself)
             claimer->disputed_time = cluster->now;
+        return;
+    }
+    /* Clients have used this node's keys since. If the slot can't be taken now, the claim will be
+     * repeated. */
+    if (ownership_is_import_of_predecessor(cluster, claimer, epoch, slot)) {
+        if (ownership_may_end_import(cluster))
+            ownership_end_import(cluster, slot);
         return;
     }
     size_t keys = owner == myself ? cluster->host.count_keys(cluster->host.context, slot) : 0;

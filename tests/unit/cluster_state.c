@@ -635,6 +635,29 @@ Test(cluster_state, a_move_continues_with_the_successor_of_a_target_that_has_sto
     sim_free(sim);
 }
 
+/* Clients have written to the slot at the successor, so the old primary's keys are outdated. */
+Test(cluster_state, the_successor_takes_a_slot_that_its_primary_took_without_announcing_it)
+{
+    enum { SLOT = SLOT_COUNT - 1 };
+    struct sim *sim = sim_create_formed(6, 3, 18);
+    struct error error = { "" };
+    unsigned replica = 3;
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, &error));
+    cr_assert(sim_set_slot(sim, 2, SLOT, CLUSTER_SETSLOT_MIGRATING, 0, &error));
+    sim_run(sim, 100);
+    sim_isolate(sim, 0);
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, &error));
+    sim_run(sim, 100);
+    sim_cut_power(sim, 0);
+    cr_assert(sim_run_until(sim, node_leads, &replica, 4 * SIM_TIMEOUT));
+    sim_heal(sim);
+    sim_start(sim, 0);
+    sim_run(sim, 2 * SIM_TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 1)->slots.owner[SLOT], sim_node_seen_by(sim, 1, 3));
+    cr_expect(old_primary_follows(sim, NULL));
+    sim_free(sim);
+}
+
 /* The old primary takes over again before it has told the others that it is a replica now. */
 Test(cluster_state, a_manual_failover_can_follow_another_at_once)
 {
