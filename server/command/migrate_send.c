@@ -179,7 +179,7 @@ static bool migrate_send_await_replica(struct sending *sending)
 {
     struct migrate_connection *connection = sending->connection;
     int64_t end = clock_monotonic_ms() + sending->target->failover_ms;
-    for (;;) {
+    for (bool is_late = false;;) {
         char line[MIGRATE_LINE_MAX] = "";
         struct role_offsets offsets;
         bool has_waited = connection->awaits_replica;
@@ -189,13 +189,13 @@ static bool migrate_send_await_replica(struct sending *sending)
         if (!migrate_send_read_role(sending, &offsets))
             return false;
         bool is_over = sending->confirmed || line[0] == '-' || sending->restored == 0;
-        bool gives_up =
-            has_waited && !is_over && (offsets.acknowledged == 0 || clock_monotonic_ms() > end);
+        bool gives_up = has_waited && !is_over && (offsets.acknowledged == 0 || is_late);
         if (gives_up)
             connection->missed_offset = offsets.written;
         connection->awaits_replica = !gives_up && offsets.acknowledged >= connection->missed_offset;
         if (is_over || !connection->awaits_replica)
             return true;
+        is_late = clock_monotonic_ms() > end; /* before asking: a reply may be old */
         migrate_send_ask_replicas(sending);
         if (!migrate_send_flush(sending, 1))
             return false;
@@ -217,8 +217,8 @@ static bool migrate_send_read_replies(
         if (!migrate_send_read_reply(sending, &restored))
             return false;
         sending->answered++;
-        items[i].accepted = items[i].restored = restored && !sending->excluded;
-        sending->restored += items[i].restored;
+        items[i].accepted = restored && !sending->excluded;
+        sending->restored += items[i].accepted;
     }
     return !sending->target->replicated || migrate_send_await_replica(sending);
 }
@@ -249,6 +249,8 @@ static enum migrate_result migrate_send_attempt(
     bool done = migrate_send_requests(sending, items, count) &&
                 migrate_send_read_replies(sending, items, count);
     temporary_free(&sending->memory, &sending->out);
+    for (size_t i = 0; i < count; i++)
+        items[i].unconfirmed = items[i].accepted && target->replicated && !sending->confirmed;
     if (done) {
         sending->connection->database = sending->refused ? -1 : target->database;
         migrate_connection_keep(sending->connection);
@@ -257,8 +259,9 @@ static enum migrate_result migrate_send_attempt(
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);
-    for (size_t i = 0; i < count && target->replicated && !sending->confirmed; i++)
-        items[i].accepted = false; /* it may have failed before its replica got the keys */
+    for (size_t i = 0; i < count; i++)
+        items[i].accepted &=
+            !items[i].unconfirmed; /* it may have failed before its replica got the keys */
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&
              !sending->refused;
     char what[64];

@@ -27,8 +27,8 @@ struct migrate_target {
 struct migrate_item {
     struct entry *entry; /* a copy of the key; only read here */
     bool asked;          /* a RESTORE was sent for it */
-    bool restored;       /* the other node has confirmed that it has the key */
-    bool accepted;       /* so has its replica, if that is required: the key can be deleted here */
+    bool accepted;       /* the other node has the key, so it can be deleted here */
+    bool unconfirmed;    /* the other node has restored it, but no replica is known to have it */
     /* For the caller: where the key is here. */
     struct slot *slot;
     uint64_t hash;
@@ -42,7 +42,7 @@ enum migrate_result {
     MIGRATE_BROKEN,  /* it was unreachable, didn't reply to every request, or rejects this client */
 };
 
-/* Sends the items and sets `asked`, `restored` and `accepted` of each. Keys that have expired meanwhile are not
+/* Sends the items and sets `asked`, `accepted` and `unconfirmed` of each. Keys that have expired meanwhile are not
  * sent. If some were not accepted, `failure`, which has MIGRATE_FAILURE_MAX bytes, gets the first
  * error as text for an error reply. */
 enum migrate_result migrate_send(

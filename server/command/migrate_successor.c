@@ -6,6 +6,7 @@
 #include "server/sys/log.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { WAIT_MAX_MS = 10 * 1000, POLL_US = 5000 };
@@ -22,13 +23,12 @@ struct node_id migrate_successor_find_target(unsigned slot)
     return id;
 }
 
-/* False: no other node has become the target in time. */
-static bool migrate_successor_await(const struct migrate_target *target,
+/* False: no other node has become the target within `wait_ms`. */
+static bool migrate_successor_await(const struct migrate_target *target, int wait_ms,
     const struct node_id *former, unsigned slot, struct cluster_view_node *successor)
 {
-    int64_t end = clock_monotonic_ms() +
-                  (target->timeout_ms < WAIT_MAX_MS ? target->timeout_ms : WAIT_MAX_MS);
-    while (clock_monotonic_ms() < end && !target->is_cancelled(target->cancel_arg)) {
+    int64_t end = clock_monotonic_ms() + (wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS);
+    for (;;) {
         const struct cluster_view *view = current_view_hold();
         bool is_migrating = view->migrating_to[slot] != CLUSTER_NO_NODE;
         if (is_migrating)
@@ -36,18 +36,19 @@ static bool migrate_successor_await(const struct migrate_target *target,
         current_view_release(view);
         if (!is_migrating || !node_id_equal(&successor->id, former))
             return is_migrating;
+        if (clock_monotonic_ms() >= end || target->is_cancelled(target->cancel_arg))
+            return false;
         usleep(POLL_US);
     }
-    return false;
 }
 
-/* Moves the items that are restored but not accepted to the front, and returns their number. */
+/* Moves the unconfirmed items to the front, and returns their number. */
 static size_t migrate_successor_gather(struct migrate_item *items, size_t count)
 {
     size_t gathered = 0;
     for (size_t i = 0; i < count; i++) {
         struct migrate_item item = items[i];
-        if (!item.restored || item.accepted)
+        if (!item.unconfirmed)
             continue;
         items[i] = items[gathered];
         items[gathered++] = item;
@@ -56,13 +57,16 @@ static size_t migrate_successor_gather(struct migrate_item *items, size_t count)
 }
 
 void migrate_successor_send(const struct migrate_target *target, const struct node_id *former,
-    unsigned slot, struct migrate_item *items, size_t count)
+    unsigned slot, struct migrate_item *items, size_t count, char *first_failure)
 {
     struct cluster_view_node successor;
     count = migrate_successor_gather(items, count);
     if (count == 0 || !node_id_is_set(former) ||
-        !migrate_successor_await(target, former, slot, &successor))
+        !migrate_successor_await(
+            target, items[0].accepted ? 0 : target->timeout_ms, former, slot, &successor))
         return;
+    for (size_t i = 0; i < count; i++)
+        items[i].accepted = false;
     char port[8], failure[MIGRATE_FAILURE_MAX] = "";
     snprintf(
         port, sizeof(port), "%u", cluster_view_port(&successor, config_is(CONFIG_TLS_CLUSTER)));
@@ -71,6 +75,8 @@ void migrate_successor_send(const struct migrate_target *target, const struct no
     again.port = port;
     again.replace = true; /* only what this MIGRATE has restored */
     migrate_send(&again, items, count, failure);
+    if (!first_failure[0])
+        memcpy(first_failure, failure, sizeof(failure));
     log_write(LOG_NOTICE,
         "The target of a MIGRATE was replaced, so %zu keys were sent to its successor %s:%s: %s",
         count, again.host, port, failure[0] ? failure : "OK");

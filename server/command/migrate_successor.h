@@ -13,10 +13,11 @@
  * replica that could take its place. */
 struct node_id migrate_successor_find_target(unsigned slot);
 
-/* After MIGRATE_BROKEN: if some items are restored but not accepted, waits for at most the target's
- * timeout, or ten seconds, until the slot is migrating to another node than `former`. Sends these
- * items to it, and sets their `accepted`. */
+/* After migrate_send: if the slot is now migrating to another node than `former`, sends the
+ * unconfirmed items to it, and sets their `accepted` again. If the connection to `former` has
+ * failed, waits for that node for at most the target's timeout, or ten seconds. An error goes to
+ * `first_failure` if that is empty. */
 void migrate_successor_send(const struct migrate_target *target, const struct node_id *former,
-    unsigned slot, struct migrate_item *items, size_t count);
+    unsigned slot, struct migrate_item *items, size_t count, char *first_failure);
 
 #endif

@@ -403,8 +403,7 @@ static void migration_send(void *arg)
     unsigned slot = slot_of_key(entry_key(piece.items[0].entry)); /* a cluster allows only one */
     struct node_id target = migrate_successor_find_target(slot);
     migration->result = migrate_send(&migration->target, piece.items, piece.count, failure);
-    if (migration->result == MIGRATE_BROKEN)
-        migrate_successor_send(&migration->target, &target, slot, piece.items, piece.count);
+    migrate_successor_send(&migration->target, &target, slot, piece.items, piece.count, failure);
     if (!migration->failure[0])
         memcpy(migration->failure, failure, sizeof(failure));
     migration_go_on_later(migration);

@@ -697,7 +697,7 @@ Test(migrate, keys_that_were_not_confirmed_go_to_the_successor_of_the_target)
     struct cluster *cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     struct node *successor = cluster_replica_of(cluster, target);
-    node_expect(source, "OK", "SET {b}key value");
+    node_expect(source, "OK", "MSET {b}key value {b}late value");
     node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
     node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {b}key 0 20000 COPY", node_port(target));
@@ -707,8 +707,19 @@ Test(migrate, keys_that_were_not_confirmed_go_to_the_successor_of_the_target)
     wait_until(20000, node_in_sync(successor, target));
     node_expect(successor, "OK", "CLUSTER FAILOVER");
     raw_expect_next(migration.client, "-IOERR error or timeout reading to target instance\r\n");
-    node_expect(source, "0", "DBSIZE");
+    node_expect(source, "1", "DBSIZE");
     node_expect(successor, "1", "DBSIZE");
+    migration_end(&migration);
+
+    /* After a partition, replies arrive that the target sent before it was replaced. */
+    wait_until(20000, node_in_sync(target, successor) && cluster_sees(source, target, "slave"));
+    node_expect(successor, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
+    migration = migration_begin(source, "{b}late", 20000);
+    node_expect(target, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, cluster_sees(source, target, "master"));
+    send_replies(migration.target, "+OK\r\n+OK\r\n" ROLE_WITH("0") ":0\r\n" ROLE_WITH("0"));
+    raw_expect_next(migration.client, "+OK\r\n");
+    node_expect(target, "2", "DBSIZE");
     migration_end(&migration);
 }
 
