@@ -207,8 +207,8 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
             claimer->disputed_time = cluster->now;
         return;
     }
-    /* Clients have used this node's keys since. If the slot can't be taken now, the claim will be
-     * repeated. */
+    /* The claimer's keys are outdated, because clients have been writing here since the failover.
+     * If the slot can't be taken now, the claimer's next message repeats the claim. */
     if (ownership_is_import_of_predecessor(cluster, claimer, epoch, slot)) {
         if (ownership_may_end_import(cluster))
             ownership_end_import(cluster, slot);

@@ -172,9 +172,9 @@ static bool migrate_send_read_role(struct sending *sending, struct role_offsets 
 /* Waits until a replica of the other node has the keys. If the node refuses WAIT or ROLE, they are
  * as safe as with Redis.
  *
- * Silent replicas may be on the other side of a partition, and about to be elected. After
- * `failover_ms` that is ruled out, and so it is if they have never acknowledged anything. Later keys
- * don't wait for these replicas until one has caught up with this moment. */
+ * Silent replicas may be on the other side of a partition, and about to be elected. The wait ends
+ * after `failover_ms`, or after one WAIT if they have never acknowledged an offset. Later keys on
+ * this connection are sent without WAIT until a replica has reached `missed_offset`. */
 static bool migrate_send_await_replica(struct sending *sending)
 {
     struct migrate_connection *connection = sending->connection;
@@ -259,9 +259,9 @@ static enum migrate_result migrate_send_attempt(
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);
+    /* The other node may have failed before its replica got the keys. */
     for (size_t i = 0; i < count; i++)
-        items[i].accepted &=
-            !items[i].unconfirmed; /* it may have failed before its replica got the keys */
+        items[i].accepted &= !items[i].unconfirmed;
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&
              !sending->refused;
     char what[64];

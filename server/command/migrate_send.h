@@ -42,9 +42,9 @@ enum migrate_result {
     MIGRATE_BROKEN,  /* it was unreachable, didn't reply to every request, or rejects this client */
 };
 
-/* Sends the items and sets `asked`, `accepted` and `unconfirmed` of each. Keys that have expired meanwhile are not
- * sent. If some were not accepted, `failure`, which has MIGRATE_FAILURE_MAX bytes, gets the first
- * error as text for an error reply. */
+/* Sends the items and sets `asked`, `accepted` and `unconfirmed` of each. Keys that have expired
+ * meanwhile are not sent. If some were not accepted, `failure`, which has MIGRATE_FAILURE_MAX bytes,
+ * gets the first error as text for an error reply. */
 enum migrate_result migrate_send(
     const struct migrate_target *target, struct migrate_item *items, size_t count, char *failure);
 

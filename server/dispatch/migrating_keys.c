@@ -19,7 +19,7 @@ enum { BUCKETS = 4096 };
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct migrating_key *buckets[BUCKETS];
 atomic_size_t migrating_keys_count; /* decremented under the mutex */
-static atomic_size_t in_transit;    /* the same without frozen slots */
+static atomic_size_t in_transit;    /* marked keys; unlike the count above, not frozen slots */
 
 /* Whether a request waits until there are none. Only set while there are some, so that the last one
  * ends it. Written under the mutex. */

@@ -21,8 +21,8 @@ void pause_give_up(enum pause_purpose purpose);
 void pause_end(enum pause_purpose purpose);
 bool pause_is_for(enum pause_purpose purpose);
 /* Whether a write must wait although its request had begun before the pause. In a failover or a
- * shutdown it need not, because these wait for such writes; a failover even overrides CLIENT PAUSE. A shutdown calls pause_make_final when
- * it has stopped waiting. */
+ * shutdown it need not, because these wait for such writes; a failover even overrides
+ * CLIENT PAUSE. A shutdown calls pause_make_final when it has stopped waiting. */
 bool pause_stops_begun_writes(void);
 void pause_make_final(enum pause_purpose purpose);
 /* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
