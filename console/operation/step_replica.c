@@ -1,6 +1,7 @@
 /* Steps that make a replica follow its primary. */
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/model/view.h"
 #include "console/operation/step.h"
 
 enum { SYNC_LOOK_MS = 200 };
@@ -61,6 +62,36 @@ static void step_replica_fail_loading(struct operation *operation, int replica)
         finding_describe_unreadable(model, replica).text, finding_node_name(model, replica).text);
 }
 
+/* Whether the node follows the planned primary, or has stayed in its shard through a failover. */
+static bool step_replica_is_in_shard(const struct model_view *view, const struct node_id *planned)
+{
+    const struct node_id *primary = &model_view_own(view)->primary;
+    const struct model_view_line *line = model_view_find(view, planned, 0);
+    return !node_id_is_set(primary) || node_id_equal(primary, planned) ||
+           (line != NULL && (node_id_equal(primary, &line->node->primary) ||
+                                (line->node->flags & NODE_FAIL && line->node->range_count == 0)));
+}
+
+/* While it was waiting for the data, the node may have migrated to a shard without replicas. */
+static void step_replica_on_nodes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    int peer = step_current(operation)->peer;
+    struct model_view view;
+    if (!step_setup_parse_view(operation, node, reply, error, &view))
+        return;
+    bool in_shard = step_replica_is_in_shard(&view, &operation->plan.nodes[peer].id);
+    model_view_free(&view);
+    if (in_shard)
+        step_done(operation);
+    else
+        step_end(operation, OPERATION_FAILED,
+            "%s is a replica, but not in the shard of %s. Another client has moved it, or it has "
+            "migrated to a primary without replicas (cluster-allow-replica-migration); slotctl "
+            "status shows where it is",
+            step_node_name(operation, node), step_node_name(operation, peer));
+}
+
 static void step_replica_on_link(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -73,7 +104,7 @@ static void step_replica_on_link(
     int replica = model_find_id(model, &operation->plan.nodes[node].id);
     operation->waiting = up ? 0 : step_replica_count_idle(operation->waiting, syncs);
     if (up)
-        step_done(operation);
+        step_ask_words(operation, node, step_replica_on_nodes, NULL, "CLUSTER", "NODES", NULL);
     else if (operation->cancelling)
         step_end_cancelled(operation);
     else if (replica != MODEL_NOBODY && model_cannot_load(model, model->nodes[replica]))

@@ -149,15 +149,16 @@ Test(console_membership, add_waits_for_another_console_that_adds_the_node)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
-/* Somebody else assigns the new node to another shard while it waits for its first snapshot. */
-Test(console_membership, replace_causes_no_failover_in_another_shard, LONG_TEST)
+/* Somebody else assigns the new node to another shard while it waits for its first snapshot.
+ * The command is followed by the port of the first primary and the address of the new node. */
+static void expect_other_shard_noticed(const char *command)
 {
     struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
     struct node *old = cluster->nodes[0], *other = cluster->nodes[1];
     struct node *node = cluster_add_node(cluster, NULL);
     node_expect(old, "OK", "CONFIG SET repl-diskless-sync-delay 600");
     struct terminal *terminal =
-        ask(cluster, scratch_printf("replace %d %s", node_port(old), node_address(node)));
+        ask(cluster, scratch_printf("%s %d %s", command, node_port(old), node_address(node)));
     terminal_press(terminal, "y Enter");
     terminal_wait(terminal, SLOTCTL_LIMIT_MS, "is in sync with");
     node_expect(node, "OK", "CLUSTER REPLICATE %s", node_text(other, "CLUSTER MYID"));
@@ -166,6 +167,16 @@ Test(console_membership, replace_causes_no_failover_in_another_shard, LONG_TEST)
         "%s", terminal_screen(terminal));
     terminal_end(terminal);
     cr_expect(node_has_role(old, "master") && node_has_role(other, "master"));
+}
+
+Test(console_membership, replace_causes_no_failover_in_another_shard, LONG_TEST)
+{
+    expect_other_shard_noticed("replace");
+}
+
+Test(console_membership, add_fails_if_the_replica_ends_up_in_another_shard)
+{
+    expect_other_shard_noticed("add --to");
 }
 
 /* A former peer that knows the ID would merge its cluster with the next one. */
