@@ -444,6 +444,9 @@ static bool guard_check_follow(
         return model_node_fail(peer, error);
     if (peer->replica)
         return error_set(error, "%s is no longer a primary", name.text);
+    if (node->slot_count > 0 && node->view.line_count > 1)
+        return error_set(error, "%s has become a primary since the plan was made",
+            finding_node_name(model, request->node).text);
     return (!node->replica && node->slot_count == 0) ||
            guard_check_overwrite(model, request, error);
 }

@@ -754,6 +754,11 @@ Test(console_recovery, a_replica_is_not_moved_to_a_primary_that_is_down)
     expect_guard((struct guard_request){ GUARD_FOLLOW, 7005, 7002 }, "take over without its keys");
 }
 
+Test(console_recovery, a_replica_that_has_taken_over_is_not_moved)
+{
+    expect_guard((struct guard_request){ GUARD_FOLLOW, 7001, 7002 }, "7001 has become a primary");
+}
+
 /* 7006 has come back without its nodes.conf. */
 Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_its_writes)
 {
