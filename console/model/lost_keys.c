@@ -126,22 +126,57 @@ static bool lost_keys_has_answered(const struct model_node *node)
            node->run_id[0] != '\0' && node_id_is_set(&node->id);
 }
 
-/* The node that was last seen with the slots of this primary; NULL: there is none. */
+const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
+        !model_node_is_lost(model->nodes[primary]))
+        return node;
+    struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
+    return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
+}
+
+/* The node that was last seen as the primary, or as the replica, of this primary's slots; NULL:
+ * there is none. */
+static const struct model_node *lost_keys_find_last_seen(
+    const struct model *model, const struct model_node *primary, bool as_replica)
+{
+    const struct model_node *found = NULL;
+    bool had_slots = primary->last_seen.slots > 0 && !primary->last_seen.is_replica;
+    if (had_slots && !as_replica && lost_keys_has_same_slots(&primary->last_seen, primary))
+        return primary;
+    for (size_t i = 0; primary->slot_count > 0 && i < model->node_count; i++) {
+        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        if (seen->is_replica == as_replica && lost_keys_has_same_slots(seen, primary) &&
+            (!had_slots || seen->wall > primary->last_seen.wall) &&
+            (found == NULL || seen->wall > found->last_seen.wall))
+            found = model->nodes[i];
+    }
+    return found;
+}
+
+/* The node that was last seen with the keys of this primary's slots; NULL: there is none. If
+ * slotctl ran only during an outage, that is a replica. */
 static const struct model_node *lost_keys_find_last_owner(
     const struct model *model, const struct model_node *primary)
 {
-    const struct model_node *owner = NULL;
-    bool had_slots = primary->last_seen.slots > 0;
-    if (had_slots && lost_keys_has_same_slots(&primary->last_seen, primary))
-        return primary;
-    for (size_t i = 0; primary->slot_count > 0 && i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (lost_keys_has_same_slots(&node->last_seen, primary) &&
-            (!had_slots || node->last_seen.wall > primary->last_seen.wall) &&
-            (owner == NULL || node->last_seen.wall > owner->last_seen.wall))
-            owner = node;
-    }
-    return owner;
+    const struct model_node *owner = lost_keys_find_last_seen(model, primary, false),
+                            *replica = lost_keys_find_last_seen(model, primary, true);
+    if (owner == NULL || replica == NULL)
+        return owner != NULL ? owner : replica;
+    return replica->last_seen.wall > owner->last_seen.wall &&
+                   replica->last_seen.keys > owner->last_seen.keys
+               ? replica
+               : owner;
+}
+
+/* Whether the primary is the process that was seen, or that the replica had followed. */
+static bool lost_keys_is_same_process(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return strcmp(seen->run_id, node->run_id) == 0 ||
+           (seen->is_replica && strcmp(seen->replid, node->figures.replid) == 0);
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
@@ -149,8 +184,9 @@ static const struct model_node *lost_keys_find_last_owner(
 static int64_t lost_keys_count_left(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    bool is_refilled = seen == &node->last_seen && strcmp(seen->run_id, node->run_id) != 0 &&
-                       recovery_started_empty(node) && node->figures.second_offset <= 0;
+    bool is_refilled = (seen == &node->last_seen || seen->is_replica) &&
+                       !lost_keys_is_same_process(seen, node) && recovery_started_empty(node) &&
+                       node->figures.second_offset <= 0;
     return is_refilled ? 0 : node->figures.keys;
 }
 
@@ -177,7 +213,7 @@ static int64_t lost_keys_shared_offset(
 static bool lost_keys_has_received(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    return strcmp(seen->run_id, node->run_id) == 0 ||
+    return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
            node->figures.loaded_keys >= (seen->keys - seen->expires) / 2;
 }
@@ -227,9 +263,12 @@ static enum lost_keys_result lost_keys_decide(
                : LOST_KEYS_LOST;
 }
 
-/* Whether a former primary's figures are still needed for comparison with its successor. */
-static bool lost_keys_is_awaited(const struct model *model, const struct model_node *former)
+/* Whether what was seen of a node without slots is still needed for comparison with a primary. */
+static bool lost_keys_is_awaited(const struct model *model, int index)
 {
+    const struct model_node *former = model->nodes[index];
+    if (former->last_seen.is_replica && lost_keys_find_slot_owner(model, index) != former)
+        return false; /* it still has the keys */
     for (size_t i = 0;
          former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++)
         if (lost_keys_find_last_owner(model, model->nodes[i]) == former)
@@ -242,7 +281,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
 {
     const struct model_node *node = model->nodes[index];
     enum lost_keys_result result =
-        lost_keys_is_awaited(model, node) ? LOST_KEYS_UNDECIDED : lost_keys_decide(model, node);
+        lost_keys_is_awaited(model, index) ? LOST_KEYS_UNDECIDED : lost_keys_decide(model, node);
     const struct model_node *owner = lost_keys_find_last_owner(model, node);
     if (result != LOST_KEYS_LOST || owner == NULL)
         return result;
@@ -253,15 +292,16 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
         if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
     struct format lost, keys, age;
-    int64_t unseen =
-        model_last_seen_age(model, owner) - (owner == node ? node->figures.uptime * 1000 : 0);
+    int64_t unseen = model_last_seen_age(model, owner), uptime = node->figures.uptime * 1000;
+    bool restarted = owner == node || (seen->is_replica && uptime <= unseen);
+    unseen -= restarted ? uptime : 0;
     bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
         format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
         format_keys(&keys, seen->keys), certain ? "" : ", unless clients had deleted them",
-        finding_node_name(model, index).text, owner == node ? "was restarted" : "took over",
+        finding_node_name(model, index).text, restarted ? "was restarted" : "took over",
         format_duration(&age, unseen > 1000 ? unseen : 1000));
     return LOST_KEYS_LOST;
 }

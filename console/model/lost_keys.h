@@ -20,6 +20,9 @@ enum lost_keys_result {
 unsigned lost_keys_first_slot(const struct model_node *node);
 /* Whether the node has the slots that were seen, judging by their number and the lowest one. */
 bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node);
+/* The node whose slots are saved with this node's keys: its primary if that is lost and this is the
+ * best replica, with a full copy; otherwise the node itself. */
+const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index);
 /* Compares what a primary has with last_seen of the node that had its slots, which may be of any
  * age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
  * again. */

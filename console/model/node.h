@@ -185,6 +185,7 @@ struct model_last_seen {
     char replid[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
+    bool is_replica;            /* the slots are those of its primary, which was down */
     enum model_saving saving;
 };
 

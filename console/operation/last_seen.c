@@ -41,6 +41,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
+        .is_replica = json_is_true(json_object_get(json, "is_replica")),
         .saving = (enum model_saving)saving };
     const char *address = json_string_value(json_object_get(json, "address"));
     text_print(seen.address, sizeof seen.address, "%s", address != NULL ? address : "");
@@ -51,14 +52,15 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
 }
 
 /* Saves what the node has now. Returns whether that was worth it. */
-static bool last_seen_keep_node(
-    json_t *entry, const struct model *model, const struct model_node *node)
+static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
 {
+    const struct model_node *node = model->nodes[index],
+                            *owner = lost_keys_find_slot_owner(model, index);
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
     enum model_saving saving = model_node_saving(node);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
-        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, node) &&
+        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         model->merged_wall - seen->wall < REFRESH_MS)
@@ -66,12 +68,13 @@ static bool last_seen_keep_node(
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:i}", "at",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
                    (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "replid", figures->replid, "offset",
-                   (json_int_t)figures->offset, "slots", (int)node->slot_count, "first_slot",
-                   (int)lost_keys_first_slot(node), "saving", (int)saving)) == 0;
+                   (json_int_t)figures->offset, "slots", (int)owner->slot_count, "first_slot",
+                   (int)lost_keys_first_slot(owner), "is_replica", owner != node, "saving",
+                   (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -219,7 +222,8 @@ int64_t last_seen_count_forgotten(const struct model *model, const struct slot_s
             continue;
         struct model_last_seen seen =
             last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
-        if (seen.slots > 0 && seen.first_slot < SLOT_COUNT && slot_set_has(slots, seen.first_slot))
+        if (seen.slots > 0 && !seen.is_replica && seen.first_slot < SLOT_COUNT &&
+            slot_set_has(slots, seen.first_slot))
             keys += seen.keys - seen.expires;
     }
     json_decref(all);
@@ -261,8 +265,7 @@ void last_seen_update(struct model *model, bool reports)
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
         if (result != LOST_KEYS_UNDECIDED)
-            changed |=
-                last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, model->nodes[i]);
+            changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);
     }

@@ -1284,6 +1284,33 @@ Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
         LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
 }
 
+/* slotctl first ran while 7001 was down, or last saw it when it had no keys yet. */
+static void come_back_unseen(const char *info, bool seen_empty)
+{
+    struct model_node *primary = come_back(info),
+                      *replica = model->nodes[fake_cluster_find(model, 7004)];
+    replica->last_seen = primary->last_seen;
+    replica->last_seen.is_replica = true;
+    primary->last_seen.wall--;
+    primary->last_seen.keys = 0;
+    if (!seen_empty)
+        primary->last_seen = (struct model_last_seen){ 0 };
+}
+
+Test(console_recovery, the_keys_of_a_primary_that_was_down_are_counted_on_its_replica)
+{
+    struct model_event loss;
+    for (int seen_empty = 0; seen_empty < 2; seen_empty++) {
+        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:0", seen_empty);
+        cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+        cr_expect_not_null(strstr(loss.text, "7001 was restarted without"), "%s", loss.text);
+        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:5461", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
+        come_back_unseen("run_id:b\r\nmaster_replid:old", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a network fault");
+    }
+}
+
 /* Its settings may have been changed since. */
 Test(console_recovery, what_was_last_seen_is_shown_but_decides_nothing)
 {
