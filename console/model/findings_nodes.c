@@ -48,6 +48,12 @@ static void findings_advise_removal(
         command.text, finding->name, command.text, finding->name);
 }
 
+static const char findings_restore_advice[] =
+    "If keys are missing afterwards, slotctl restore FILE --missing restores them from an RDB "
+    "file, "
+    "and also brings back keys that clients have deleted since. To convert an append-only file, "
+    "start a standalone server with it, and run SAVE";
+
 /* A primary without slots has keys if it was receiving its first slot. While that slot is open,
  * clients are sent to its shard, so it is recovered like one with slots, except that no replica is
  * elected. Returns whether that is the case. It may also have had slots that were given to other
@@ -69,9 +75,8 @@ static bool findings_advise_on_target(struct finding *finding, const struct mode
     if (!recovery.takes_over && recovery.disk != RECOVERY_DISK_EMPTY)
         len = text_print(finding->advice, sizeof finding->advice,
             "first copy its files: if it had slots that other nodes own now, it can delete all its "
-            "keys when it starts. If keys are missing after the repair, slotctl restore FILE "
-            "--missing restores them from an RDB file; for an append-only file, start a standalone "
-            "server with it, and SAVE one there. Once you have the copies, ");
+            "keys when it starts. %s. Once you have the copies, ",
+            findings_restore_advice);
     recovery_advise(
         model, index, &recovery, command, finding->advice + len, sizeof finding->advice - len);
     return true;
@@ -100,10 +105,9 @@ static void findings_advise_saving_first(
     memcpy(then, finding->advice, sizeof then);
     finding_advise(finding,
         "first copy its files and those of any replicas%s. If slots were being moved to it, they "
-        "may have the only copy of some keys; slotctl can't tell such keys from outdated ones. If "
-        "keys are missing, slotctl restore FILE --missing restores them from an RDB file, along "
-        "with any that were deleted since. Once you have the copies, %s",
-        save.text, then);
+        "may have the only copy of some keys; slotctl can't tell such keys from outdated ones. %s. "
+        "Once you have the copies, %s",
+        save.text, findings_restore_advice, then);
 }
 
 /* A Valkey node that was receiving slots when it failed can claim them with a new epoch when it
