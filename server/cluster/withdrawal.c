@@ -1,9 +1,8 @@
 /* A primary that can't write its append-only file can't acknowledge writes, and one whose last save
  * has failed refuses them (stop-writes-on-bgsave-error). When this has lasted for longer than the
  * node timeout, and a replica could take over, it stops sending messages on the bus, and so counts
- * as failed after another node timeout. This needs nothing that other servers don't know, and it
- * works even if a hung disk blocks the threads that serve clients and replicas. (A redis-server
- * whose disk hangs is silent, too.)
+ * as failed after another node timeout. This needs nothing that other servers don't know. (A
+ * redis-server whose disk hangs is silent, too.)
  *
  * It still listens. So it hears who has taken over, becomes a replica of it and sends messages
  * again. If no replica takes over, it sends messages again after some time, because its data can

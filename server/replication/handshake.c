@@ -46,7 +46,8 @@ static bool handshake_ping(struct talk *talk, bool has_password)
 {
     if (!ASK(talk, "PING"))
         return false;
-    if (talk->line[0] == '+')
+    /* A primary whose disk has failed needs a replica that can take over. */
+    if (talk->line[0] == '+' || handshake_starts_with(talk->line, "-MISCONF"))
         return true;
     bool wants_password = handshake_starts_with(talk->line, "-NOAUTH") ||
                           handshake_starts_with(talk->line, "-NOPERM") ||

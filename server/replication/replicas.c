@@ -289,17 +289,14 @@ bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replic
 
 bool replicas_can_write(int64_t offset)
 {
-    size_t online = 0, failing = 0;
+    bool found = false;
     pthread_mutex_lock(&mutex);
-    for (const struct replica *replica = replicas.first; replica; replica = replica->next) {
-        if (replica->state != REPLICA_ONLINE)
-            continue;
-        online++;
-        failing += replica->tells_fsynced && gate_follower_offset(replica->fsynced) < offset &&
-                   gate_follower_offset(replica->follower) >= offset;
-    }
+    for (const struct replica *replica = replicas.first; replica && !found; replica = replica->next)
+        found = replica->state == REPLICA_ONLINE &&
+                gate_follower_offset(replica->follower) >= offset &&
+                (!replica->tells_fsynced || gate_follower_offset(replica->fsynced) >= offset);
     pthread_mutex_unlock(&mutex);
-    return online == 0 || failing < online;
+    return found;
 }
 
 size_t replicas_list(struct replica_status *out, size_t max)

@@ -67,8 +67,8 @@ struct replication_status replication_status(void)
 }
 
 /* For how long this node's disk has kept it from taking writes: they can't be appended to the file,
- * or are refused because a save has failed. 0 also if the replicas' disks are no better: on one
- * full disk, no node could take them. A replica whose save has failed has nothing on its disk, or
+ * or are refused because a save has failed. 0 also if no replica would be a better primary, because
+ * it lacks writes or its disk is full, too. A replica whose save has failed has nothing on its disk, or
  * what its append-only file has (primary_link.c). */
 static int64_t replication_unwritten_ms(void)
 {

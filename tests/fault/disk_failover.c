@@ -79,6 +79,26 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either, VARIANT_TES
     cluster_wait_ok(cluster, 2000);
 }
 
+/* The replica is missing writes, and the other primaries would elect it nevertheless. */
+Test(disk_failover, primary_stays_if_the_replica_is_not_connected, VARIANT_TEST)
+{
+    const char *disk = small_disk_mount(400);
+    struct cluster *cluster = start_with_disk(disk, "");
+    struct node *full = cluster->nodes[0];
+    wait_until(20000, node_in_sync(cluster->nodes[3], full));
+    node_expect(full, "OK", "ACL SETUSER default -psync");
+    node_expect(full, "1", "CLIENT KILL TYPE replica");
+    node_expect(full, "OK", "SET {06S}new 1");
+    small_disk_fill(disk);
+    node_expect(full, "-MISCONF *", "SET {06S} %s", scratch_printf("%10000s", "x"));
+    assert_for(2 * TIMEOUT_MS + 3000, node_has_role(full, "master"));
+
+    node_expect(full, "OK", "ACL SETUSER default +psync"); /* PING is answered with MISCONF */
+    wait_until(30000, node_has_role(cluster->nodes[3], "master"));
+    cluster_wait_ok(cluster, 20000);
+    node_expect(cluster->nodes[3], "1", "GET {06S}new");
+}
+
 /* A folder in the place of the RDB file makes its saves fail, as a full disk does. */
 static void break_saves(struct node *node)
 {
