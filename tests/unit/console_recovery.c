@@ -730,6 +730,20 @@ Test(console_recovery, keys_go_only_to_nodes_that_have_their_database)
     expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, NULL);
 }
 
+Test(console_recovery, a_primary_does_not_hand_over_to_a_replica_with_a_full_disk)
+{
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    for (int full = 7004; full <= 7005; full++) {
+        struct model_figures *figures = &model->nodes[fake_cluster_find(model, full)]->figures;
+        figures->append_failed = true;
+        expect_guard((struct guard_request){ GUARD_HAND_OVER, full, 7001 }, "would refuse writes");
+        cr_expect_neq(model_best_replica(model, primary), fake_cluster_find(model, full));
+        primary->figures.append_failed = true;
+        expect_guard((struct guard_request){ GUARD_HAND_OVER, full, 7001 }, NULL);
+        primary->figures.append_failed = figures->append_failed = false;
+    }
+}
+
 Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
 {
     for (enum guard_action action = GUARD_DISCARD; action <= GUARD_OVERWRITE; action++) {
