@@ -192,8 +192,8 @@ static int replace_check_data(const struct replacement *replacement)
     struct error error;
     int new_node = model_find_address(model, &replacement->address);
     int primary = model_find_id(model, &replacement->old);
-    if (primary != MODEL_NOBODY && model->nodes[primary]->replica)
-        primary = model_find_id(model, &model->nodes[primary]->primary);
+    if (primary != MODEL_NOBODY && model->nodes[primary]->shard >= 0)
+        primary = model->shards[model->nodes[primary]->shard].primary;
     if (new_node == MODEL_NOBODY || primary == MODEL_NOBODY || new_node == primary ||
         model->nodes[new_node]->slot_count > 0 ||
         !capacity_loses_keys(model->nodes[new_node], model->nodes[primary]))
@@ -378,7 +378,8 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
     if (address_equal(&node->address, &replacement.address))
         return cli_fail(cli, CLI_USAGE, "%s can't replace itself", old_name);
     /* The checks ask all nodes again, after which `node` may be gone. */
-    bool replica = node->replica, returns = node->address.port == 0;
+    bool replica = node->replica, has_slots = node->slot_count > 0;
+    bool returns = node->address.port == 0;
     int successor = model_find_address(cli->model, &replacement.address);
     replacement.is_idle =
         !replica && node->slot_count == 0 && !model_node_is_lost(node) &&
@@ -400,7 +401,7 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
         cli_announce(cli,
             "%s %s a replica in the shard of %s, receives its data%s, and %s leaves the cluster",
             new_name, replace_has_joined(&replacement) ? "is already" : "becomes", old_name,
-            replica ? "" : ", takes over its slots", old_name);
+            has_slots ? ", takes over its slots" : "", old_name);
     if (cli->options.dry_run)
         return CLI_DONE;
     if (!cli_plan_confirm(cli, "Replace it?"))

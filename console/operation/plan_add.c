@@ -29,16 +29,28 @@ static int plan_add_choose_entry(
     return entry;
 }
 
+/* A former primary that is still down stands for its successor, as a replica does for its
+ * primary. */
+static int plan_add_find_primary(const struct model *model, int to)
+{
+    const struct model_node *node = model->nodes[to];
+    bool is_replaced = !node->replica && node->slot_count == 0 && model_node_is_lost(node) &&
+                       node->shard >= 0 && model->shards[node->shard].primary != MODEL_NOBODY;
+    return is_replaced ? model->shards[node->shard].primary : plan_primary_of(model, to);
+}
+
 static bool plan_add_check_primary(const struct model *model, int primary, struct error *error)
 {
     char name[64];
     if (primary == MODEL_NOBODY)
         return error_set(error, "no node in the cluster answers, so the new node can't join");
     if (model_node_is_lost(model->nodes[primary])) {
-        return error_set(error,
-            "%s, which would be the primary, doesn't answer: slotctl check explains how to recover "
-            "it",
-            model_node_name(model, primary, name, sizeof name));
+        return error_set(error, "%s, which would be the primary, doesn't answer: %s",
+            model_node_name(model, primary, name, sizeof name),
+            model->nodes[primary]->slot_count > 0
+                ? "slotctl check explains how to recover it"
+                : "if another node has taken over from it, run slotctl add HOST:PORT --to that "
+                  "node. Otherwise see slotctl check");
     }
     return true;
 }
@@ -148,7 +160,7 @@ static void plan_add_note_risks(
 bool plan_add(const struct model *model, const struct address *nodes, size_t count, int to,
     struct plan *plan, struct error *error)
 {
-    int primary = to != MODEL_NOBODY ? plan_primary_of(model, to)
+    int primary = to != MODEL_NOBODY ? plan_add_find_primary(model, to)
                                      : plan_add_choose_entry(model, nodes, count);
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
     if (!plan_add_check_primary(model, primary, error))

@@ -179,6 +179,28 @@ Test(console_membership, add_fails_if_the_replica_ends_up_in_another_shard)
     expect_other_shard_noticed("add --to");
 }
 
+static void a_dead_primary_is_replaced_after_its_failover(void)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout 1000\nrepl-diskless-sync-delay 0\n");
+    struct node *dead = cluster->nodes[0], *successor = cluster_replica_of(cluster, dead);
+    int port = node_port(cluster->nodes[1]);
+    node_expect(dead, "OK", "SET {06S} 1");
+    wait_until(20000, node_in_sync(successor, dead));
+    slotctl_wait_clean(cluster);
+    struct node *node = cluster_add_node(cluster, NULL);
+    node_kill(dead);
+    wait_until(30000, node_has_role(successor, "master"));
+    cr_assert_eq(slotctl("-p %d wait ok", port), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes replace %d %s", port, node_port(dead), node_address(node)), 0,
+        "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("takes over its slots"), "%s", slotctl_output);
+    cr_expect(node_in_sync(node, successor));
+    cr_expect_null(strstr(node_text(successor, "CLUSTER NODES"), node_address(dead)));
+}
+
+TEST_BOTH(console_membership, a_dead_primary_is_replaced_after_its_failover, VARIANT_TEST)
+
 /* A former peer that knows the ID would merge its cluster with the next one. */
 static void a_node_changes_its_id_between_clusters(void)
 {
