@@ -63,13 +63,15 @@ static void step_replica_fail_loading(struct operation *operation, int replica)
 }
 
 /* Whether the node follows the planned primary, or has stayed in its shard through a failover. */
-static bool step_replica_is_in_shard(const struct model_view *view, const struct node_id *planned)
+static bool step_replica_is_in_shard(const struct model_view *view, const struct plan_node *planned)
 {
     const struct node_id *primary = &model_view_own(view)->primary;
-    const struct model_view_line *line = model_view_find(view, planned, 0);
-    return !node_id_is_set(primary) || node_id_equal(primary, planned) ||
-           (line != NULL && (node_id_equal(primary, &line->node->primary) ||
-                                (line->node->flags & NODE_FAIL && line->node->range_count == 0)));
+    const struct model_view_line *line = model_view_find(view, &planned->id, 0);
+    for (int i = 0; i < PLAN_REPLICAS_MAX; i++)
+        if (node_id_equal(primary, &planned->replicas[i]))
+            return true;
+    return !node_id_is_set(primary) || node_id_equal(primary, &planned->id) ||
+           (line != NULL && node_id_equal(primary, &line->node->primary));
 }
 
 /* While it was waiting for the data, the node may have migrated to a shard without replicas. */
@@ -80,7 +82,7 @@ static void step_replica_on_nodes(
     struct model_view view;
     if (!step_setup_parse_view(operation, node, reply, error, &view))
         return;
-    bool in_shard = step_replica_is_in_shard(&view, &operation->plan.nodes[peer].id);
+    bool in_shard = step_replica_is_in_shard(&view, &operation->plan.nodes[peer]);
     model_view_free(&view);
     if (in_shard)
         step_done(operation);

@@ -179,6 +179,23 @@ Test(console_membership, add_fails_if_the_replica_ends_up_in_another_shard)
     expect_other_shard_noticed("add --to");
 }
 
+Test(console_membership, add_succeeds_if_the_shard_fails_over_meanwhile, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *old = cluster->nodes[0], *successor = cluster_replica_of(cluster, old);
+    struct node *node = cluster_add_node(cluster, NULL);
+    wait_until(20000, node_in_sync(successor, old));
+    node_expect(old, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("add %s --to %d", node_address(node), node_port(old)));
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "is in sync with");
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_expect(terminal_shows(terminal, "ended: 0"), "%s", terminal_screen(terminal));
+    terminal_end(terminal);
+}
+
 static void a_dead_primary_is_replaced_after_its_failover(void)
 {
     struct cluster *cluster =
