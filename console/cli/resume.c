@@ -83,7 +83,7 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
     bool any_back = false;
     for (size_t i = 0; i < entries->count; i++) {
         resume_print_entry(cli, &entries->items[i]);
-        if (json_array_size(json_object_get(entries->items[i].about, "back")) == 0)
+        if (!operation_about_can_undo(entries->items[i].about, cli->model))
             cli_print(cli, "     it can't be undone\n");
         else
             any_back = true;
@@ -143,10 +143,17 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *file = NULL;
     struct error error;
     char name[64];
-    int code = CLI_DONE;
+    int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, back, cli->model);
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
+    else if (emptied != MODEL_NOBODY)
+        code = cli_fail(cli, CLI_PROBLEM,
+            "this operation can't be %s, because %s has become a replica of a node that wasn't in "
+            "its shard. To give it slots again, remove it, add it as a primary, and run slotctl "
+            "rebalance or reshard; slotctl resume %u --forget removes the operation from the list",
+            back ? "undone" : "finished", finding_node_name(cli->model, emptied).text,
+            entry->number);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
     else if (!cli->options.dry_run &&

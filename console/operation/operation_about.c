@@ -378,17 +378,54 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
+/* Whether a primary has become a replica in another shard, as it does when it has given away its
+ * last slot. After a failover, it follows one of its former replicas instead. */
+static bool operation_about_is_emptied(
+    const struct model *model, const json_t *about, const char *id)
+{
+    int node = operation_about_find(model, id);
+    return node != MODEL_NOBODY && model->nodes[node]->replica &&
+           node_id_is_set(&model->nodes[node]->primary) &&
+           !operation_about_has(json_object_get(json_object_get(about, "nodes"), id),
+               model->nodes[node]->primary.text);
+}
+
+int operation_about_find_emptied(const json_t *about, bool back, const struct model *model)
+{
+    static const char start[] = "reshard --to ";
+    size_t i;
+    json_t *line;
+    json_array_foreach(json_object_get(about, back ? "back" : "continue"), i, line)
+    {
+        char id[NODE_ID_LEN + 1];
+        if (strncmp(json_string_value(line), start, strlen(start)) != 0)
+            continue;
+        snprintf(id, sizeof id, "%s", json_string_value(line) + strlen(start));
+        if (operation_about_is_emptied(model, about, id))
+            return operation_about_find(model, id);
+    }
+    return MODEL_NOBODY;
+}
+
+bool operation_about_can_undo(const json_t *about, const struct model *model)
+{
+    return json_array_size(json_object_get(about, "back")) > 0 &&
+           (model == NULL || operation_about_find_emptied(about, true, model) == MODEL_NOBODY);
+}
+
 /* The node, or the replica that has taken over from it. A primary that was replaced during a
  * reshard can still be one when it is back: it hasn't heard of the failover yet, or it keeps the
  * slots that it took last. In that case its successor has more slots. */
 static int operation_about_find_heir(const struct model *model, const json_t *about, const char *id)
 {
     int node = operation_about_find(model, id);
-    bool reshards = strcmp(json_string_value(json_object_get(about, "operation")), "reshard") == 0;
+    const char *operation = json_string_value(json_object_get(about, "operation"));
     bool answers = node != MODEL_NOBODY && !model_node_is_lost(model->nodes[node]);
     size_t i;
     json_t *replica;
-    if (id == NULL || (answers && (model->nodes[node]->replica || !reshards)))
+    /* A replica stands for its primary in all commands, except as a node with weight 0. */
+    if (id == NULL ||
+        (answers && strcmp(operation, model->nodes[node]->replica ? "rebalance" : "reshard") != 0))
         return node;
     json_array_foreach(json_object_get(json_object_get(about, "nodes"), id), i, replica)
     {
@@ -453,9 +490,14 @@ json_t *operation_about_commands(const json_t *about, bool back, const struct mo
     return commands;
 }
 
-static bool operation_about_has_slots(const struct model *model, int node, const json_t *step)
+/* Whether the shard of the node with this ID owns the slots of the step. */
+static bool operation_about_has_slots(
+    const json_t *about, const json_t *step, const char *id, const struct model *model)
 {
     struct slot_set slots = operation_about_slots(step);
+    int node = operation_about_find_heir(model, about, id);
+    if (operation_about_is_emptied(model, about, id))
+        return false;
     if (node != MODEL_NOBODY && model->nodes[node]->replica)
         node = model_find_id(model, &model->nodes[node]->primary);
     for (unsigned s = 0; node != MODEL_NOBODY && s < SLOT_COUNT; s++)
@@ -474,7 +516,7 @@ static bool operation_about_is_step_reached(
     if (name == NULL)
         return false;
     if (strcmp(name, "move") == 0 || strcmp(name, "add-slots") == 0 || strcmp(name, "claim") == 0)
-        return operation_about_has_slots(model, operation_about_find_heir(model, about, id), step);
+        return operation_about_has_slots(about, step, id, model);
     if (strcmp(name, "failover") == 0)
         return node != MODEL_NOBODY && !model->nodes[node]->replica;
     if (strcmp(name, "meet") == 0)
@@ -499,16 +541,18 @@ bool operation_about_is_reached(const json_t *about, const struct model *model)
     return json_array_size(json_object_get(about, "steps")) > 0;
 }
 
-static bool operation_about_is_step_undone(const json_t *step, const struct model *model)
+static bool operation_about_is_step_undone(
+    const json_t *about, const json_t *step, const struct model *model)
 {
     const char *name = json_string_value(json_object_get(step, "step"));
+    const char *peer_id = json_string_value(json_object_get(step, "peer"));
     int node = operation_about_find(model, json_string_value(json_object_get(step, "node")));
-    int peer = operation_about_find(model, json_string_value(json_object_get(step, "peer")));
+    int peer = operation_about_find(model, peer_id);
     if (name == NULL || (node != MODEL_NOBODY && model_node_is_lost(model->nodes[node])))
         return false;
     if (strcmp(name, "move") == 0) /* a failover of the target may have lost the slots */
         return (node == MODEL_NOBODY || !model->nodes[node]->replica) &&
-               operation_about_has_slots(model, peer, step);
+               operation_about_has_slots(about, step, peer_id, model);
     if (strcmp(name, "failover") == 0)
         return node != MODEL_NOBODY && model->nodes[node]->replica && peer != MODEL_NOBODY &&
                !model->nodes[peer]->replica;
@@ -544,7 +588,7 @@ bool operation_about_is_as_before(const json_t *about, const struct model *model
             model, json_object_iter_key(before), json_object_iter_value(before));
     json_array_foreach(json_object_get(about, "steps"), i, step)
     {
-        if (!operation_about_is_step_undone(step, model))
+        if (!operation_about_is_step_undone(about, step, model))
             return false;
     }
     return json_array_size(json_object_get(about, "steps")) > 0;

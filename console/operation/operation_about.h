@@ -40,6 +40,11 @@ bool operation_about_is_of(const json_t *about, const struct model *model);
 /* The commands of "continue" or "back". Where a replica has taken over from a node,
  * they name the replica. The caller owns the result. */
 json_t *operation_about_commands(const json_t *about, bool back, const struct model *model);
+/* A node to which these commands would move slots, but which has become a replica in another shard,
+ * so that they would go to the wrong primary. MODEL_NOBODY: there is none. */
+int operation_about_find_emptied(const json_t *about, bool back, const struct model *model);
+/* Whether there are commands for "back", and no such node. model may be NULL. */
+bool operation_about_can_undo(const json_t *about, const struct model *model);
 /* Whether the model shows all that the operation was to reach. */
 bool operation_about_is_reached(const json_t *about, const struct model *model);
 /* Whether the model shows all as it was before the operation. For the change of a directive, that

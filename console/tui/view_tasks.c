@@ -6,6 +6,7 @@
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
+#include "console/operation/operation_about.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
 #include "console/tui/list.h"
@@ -264,7 +265,7 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
             continue;
         choice_dialog_add_row(dialog, (int)entry->number, -1, "finish %u: %.300s", entry->number,
             summary != NULL ? summary : "");
-        if (json_array_size(json_object_get(entry->about, "back")) > 0)
+        if (operation_about_can_undo(entry->about, tui->live))
             choice_dialog_add_row(
                 dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1, "undo %u", entry->number);
     }

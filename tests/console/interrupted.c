@@ -172,6 +172,44 @@ Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), spare);
 }
 
+/* Nodes 0 and 1 are to be emptied, and the move from node 1 fails. */
+static struct cluster *empty_one_of_two(int replicas)
+{
+    struct cluster *cluster = cluster_start(3, replicas, "");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(second, "OK", "ACL SETUSER default -cluster|setslot");
+    node_text(second, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
+    cr_assert_eq(slotctl("-p %d --yes rebalance --weight %d=0,%d=0", node_port(cluster->nodes[2]),
+                     node_port(first), node_port(second)),
+        1, "%s", slotctl_output);
+    node_expect(second, "OK", "ACL SETUSER default +@all");
+    wait_until(20000, node_has_role(first, "slave"));
+    return cluster;
+}
+
+Test(console_interrupted, the_weight_of_an_emptied_node_does_not_apply_to_its_new_shard)
+{
+    struct cluster *cluster = empty_one_of_two(0);
+    int port = node_port(cluster->nodes[2]);
+    cr_expect_eq(slotctl("-p %d resume", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("it can't be undone"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has become a replica"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    wait_until(20000, cluster_owner_of_slot(cluster, SLOT_COUNT / 2) == cluster->nodes[2]);
+}
+
+Test(console_interrupted, weight_0_applies_to_a_replica_that_has_taken_over, VARIANT_TEST)
+{
+    struct cluster *cluster = empty_one_of_two(1);
+    struct node *old = cluster->nodes[1], *successor = cluster_replica_of(cluster, old);
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    wait_until(30000, node_has_role(old, "slave"));
+    cr_expect_eq(
+        slotctl("-p %d --yes resume 1", node_port(cluster->nodes[2])), 0, "%s", slotctl_output);
+    wait_until(20000, node_has_role(successor, "slave"));
+}
+
 Test(console_interrupted, resume_names_a_target_that_was_removed, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
