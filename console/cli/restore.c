@@ -282,7 +282,8 @@ static int restore_write(void *context)
     keys.room = &restore->room;
     cli_room_begin(keys.room);
     /* Functions come first: an application may call them as soon as it finds its keys. */
-    if (cli_functions_load(restore->cli, &restore->functions, restore->replace, &keys, &refusal))
+    bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
+    if (cli_functions_load(restore->cli, &restore->functions, replaces, &keys, &refusal))
         cli_keys_write_all(&keys, restore_write_keys, restore);
     return restore_report(restore, &keys, &refusal);
 }
@@ -383,7 +384,8 @@ const struct cli_command restore_command = {
         "Functions are restored too, unless --match is given.\n"
         "If any keys of the backup already exist in the cluster, nothing is written unless "
         "--replace or --missing is given. To continue after an interruption, run the same command "
-        "again; it never overwrites what clients have changed in the meantime. Expired keys are "
+        "again. Keys that were already restored keep what clients have written since; --replace "
+        "still applies to the others. Expired keys are "
         "skipped. Values larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and "
         "are listed at the end.\n"
         "Keys are restored to their original databases. A cluster has only database 0, unless its "

@@ -305,6 +305,14 @@ static void let_some_writes_through(struct node *node, pid_t pid)
     node_expect(node, "OK", "CLIENT UNPAUSE");
 }
 
+static void load_version(struct node *node, int version)
+{
+    node_expect(node, "lib", "FUNCTION LOAD REPLACE %s",
+        scratch_printf(
+            "#!lua name=lib\nredis.register_function('version', function() return %d end)",
+            version));
+}
+
 /* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way,
  * and clients keep using what it has written. Returns what `slotctl resume` prints as JSON. */
 static json_t *resume_after_newer_writes(struct node *node, const char *command)
@@ -323,7 +331,9 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
             newer++;
         }
     }
+    load_version(node, 2);
     json_t *resume = slotctl_json(0, "-p %d resume 1 --yes", port);
+    node_expect(node, "2", "FCALL version 0");
     cr_expect_eq(count_many(node, 1, "newer"), newer);
     return resume;
 }
@@ -332,6 +342,7 @@ static void resumed_restore_leaves_newer_writes(void)
 {
     struct node *node = node_start_owner("%s", at_once);
     set_many(node, "saved");
+    load_version(node, 1);
     cr_assert_eq(slotctl("-p %d backup %s", node_port(node), folder("b")), 0, "%s", slotctl_output);
     set_many(node, "old");
     json_t *resume =
