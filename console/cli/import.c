@@ -287,7 +287,7 @@ static int import_announce(struct import *import)
     if (import->follow && !import->replace && cli->model->keys > 0)
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was written, because this cluster has %s. --follow overwrites and deletes "
-            "keys here when the source does; add --replace to allow that",
+            "keys here when the source does; run the import with --replace to allow that",
             format_keys(&count, cli->model->keys));
     cli_announce(cli, "copy %sabout %s from %zu node%s%s",
         import->match == NULL ? "" : "the matching keys among ", format_keys(&count, import->total),

@@ -95,8 +95,13 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
             "\"resume NUMBER\" finishes an operation; %s--forget only removes it from this "
             "list\n",
             any_back ? "--back undoes it, and " : "");
-    else
+    else if (entries->damaged == 0)
         cli_print(cli, "no operation was interrupted\n");
+    if (entries->damaged != 0)
+        cli_print(cli,
+            "the file of operation %u is damaged, so it can't be resumed. If slots were left open, "
+            "slotctl fix closes them\n",
+            entries->damaged);
     return CLI_DONE;
 }
 

@@ -169,7 +169,7 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     cr_expect_eq(cluster_count_keys(target), 2);
 
     start_import(source, "");
-    expect_end(1, "add --replace");
+    expect_end(1, "with --replace");
     start_import(source, "--replace");
     wait_until_following();
     node_kill(source);

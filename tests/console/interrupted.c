@@ -325,6 +325,8 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
     int port = cluster_first_port(cluster), other = node_port(cluster->nodes[2]);
     const char *state = "\"${XDG_STATE_HOME:-$HOME/.local/state}\"/slotctl/operations";
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s && : >%s/7", state, state), 0);
+    cr_expect_eq(slotctl("-p %d resume", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("operation 7 is damaged"), "%s", slotctl_output);
     start_reshard(cluster);
     kill(pid, SIGSTOP);
     cr_expect_eq(slotctl("-p %d reshard --to %d --range 280-400 --yes", port, other), 1);
