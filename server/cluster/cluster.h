@@ -64,9 +64,10 @@ struct cluster_replication {
     bool link_up;    /* a replica: connected to its primary and in sync */
     int64_t age; /* a replica: ms since the last byte from its primary if link_up, else since the
                         connection was lost; negative: it was never connected */
-    /* How long disk trouble has kept a primary from accepting writes that a replica could accept;
-     * 0: it accepts them. */
-    int64_t unwritten_ms;
+    /* For how long a primary has refused writes because its disk reports errors, or a replica would
+     * have done so; 0: there are none. */
+    int64_t disk_failed_ms;
+    int64_t disk_stalled_ms; /* for how long a write to the append-only file has not returned */
     bool behind; /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its

@@ -10,8 +10,8 @@
  * A replica that has never completed a synchronization has nothing to take over with: it refuses.
  * While one is under way, equal offsets mean nothing, so step 3 needs the link to the primary.
  *
- * A primary can invite a replica to do this (SHUTDOWN FAILOVER), with an MFSTART in the opposite
- * direction. Redis and Valkey ignore that message.
+ * A primary can invite a replica to do this (SHUTDOWN FAILOVER, withdrawal.c), with an MFSTART in
+ * the opposite direction. Redis and Valkey ignore that message.
  *
  * With FORCE, only step 4 is done. After five seconds the failover is given up; the clients of the
  * primary wait for at most ten. */
@@ -52,13 +52,18 @@ void manual_failover_link_up(struct cluster *cluster, struct cluster_node *node)
         outgoing_header_only(cluster, node, MESSAGE_MFSTART, 0);
 }
 
+bool manual_failover_may_invite(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->primary == cluster->myself && link_is_up(node) &&
+           !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_FAILOVER);
+}
+
 bool manual_failover_invite(struct cluster *cluster)
 {
     struct cluster_node *best = NULL;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node->primary == cluster->myself && link_is_up(node) &&
-            !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_FAILOVER) &&
+        if (manual_failover_may_invite(cluster, node) &&
             (best == NULL || node->offset > best->offset))
             best = node;
     }
@@ -69,14 +74,16 @@ bool manual_failover_invite(struct cluster *cluster)
     return true;
 }
 
-void manual_failover_invited(struct cluster *cluster, const struct cluster_node *primary)
+void manual_failover_invited(
+    struct cluster *cluster, const struct cluster_node *primary, bool disk_failed)
 {
+    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
-        cluster->manual_failover.deadline != 0 ||
-        !cluster->host.replication(cluster->host.context).has_data)
+        cluster->manual_failover.deadline != 0 || !replication.has_data ||
+        (disk_failed && (!replication.link_up || replication.disk_failed_ms > 0)))
         return;
-    cluster_log(
-        cluster, LOG_NOTICE, "The primary is shutting down and asks this node to take over");
+    cluster_log(cluster, LOG_NOTICE, "The primary %s and asks this node to take over",
+        disk_failed ? "can't write to its disk" : "is shutting down");
     manual_failover_begin(cluster, false);
 }
 

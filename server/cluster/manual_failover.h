@@ -38,7 +38,11 @@ void manual_failover_end(struct cluster *cluster);
 /* On a primary: asks the reachable replica with the highest offset to begin a manual failover.
  * False: there is none that may take over. */
 bool manual_failover_invite(struct cluster *cluster);
-/* `node` has sent such an invitation. */
-void manual_failover_invited(struct cluster *cluster, const struct cluster_node *primary);
+/* Whether the node is a reachable replica of this one that may take over. */
+bool manual_failover_may_invite(const struct cluster *cluster, const struct cluster_node *node);
+/* The primary has sent such an invitation. If its disk has failed, this node accepts only if it is
+ * connected, and its own disk works. */
+void manual_failover_invited(
+    struct cluster *cluster, const struct cluster_node *primary, bool disk_failed);
 
 #endif

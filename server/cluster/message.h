@@ -33,8 +33,10 @@ enum message_flag { /* the message flags of the header */
     MESSAGE_PAUSED = 1,
     MESSAGE_FORCE_VOTE = 2,
     MESSAGE_HAS_EXTENSIONS = 4,
-    /* Only slotd knows the following ones. PING, PONG, MEET: the sender understands envelopes and
-     * brief gossip (links.c). */
+    /* Only slotd knows the following ones. MFSTART of a primary: its disk has failed
+     * (withdrawal.c). */
+    MESSAGE_DISK_FAILED = 32,
+    /* PING, PONG, MEET: the sender understands envelopes and brief gossip (links.c). */
     MESSAGE_COMPACT = 64,
     /* PING: a primary asks its replica not to stand for election. PONG: the replica promises that
      * (lease.c). */

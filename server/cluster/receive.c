@@ -265,7 +265,8 @@ static void receive_mfstart(struct cluster *cluster, struct incoming *in)
     if (node_id_is_set(&in->message->primary))
         manual_failover_requested(cluster, in->sender);
     else
-        manual_failover_invited(cluster, in->sender);
+        manual_failover_invited(
+            cluster, in->sender, in->message->message_flags & MESSAGE_DISK_FAILED);
 }
 
 static void receive_update(struct cluster *cluster, struct incoming *in)

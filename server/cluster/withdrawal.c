@@ -1,17 +1,23 @@
-/* A primary that can't write its append-only file can't acknowledge writes, and one whose last save
- * has failed refuses them (stop-writes-on-bgsave-error). When this has lasted for longer than the
- * node timeout, and a replica could take over, it stops sending messages on the bus, and so counts
- * as failed after another node timeout. This needs nothing that other servers don't know. (A
- * redis-server whose disk hangs is silent, too.)
+/* A primary that has been unable to accept writes for the node timeout because of its disk lets a
+ * replica take over. There are two cases.
  *
- * It still listens. So it hears who has taken over, becomes a replica of it and sends messages
- * again. If no replica takes over, it sends messages again after some time, because its data can
- * still be read. */
+ * The disk reports errors: the append-only file can't be written, or a save has failed
+ * (stop-writes-on-bgsave-error). The node still serves reads and votes, so it invites its replicas
+ * in turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
+ * declines if its own disk is no better. Redis and Valkey ignore the invitation.
+ *
+ * The disk hangs, and may block the threads that serve clients and replicas. The node stops sending
+ * messages on the bus, as a redis-server does in this case, and so counts as failed after another
+ * node timeout. It still listens. So it hears who has taken over, becomes a replica of it and sends
+ * messages again. If no replica takes over, it sends messages again after some time, because its
+ * data may still be readable. */
 #include "server/cluster/withdrawal.h"
 
 #include "server/cluster/cluster_state.h"
+#include "server/cluster/outgoing.h"
 
 enum { SILENCE = 5, PAUSE = 10 }; /* node timeouts */
+enum { INVITE_MS = 1000 };
 
 bool withdrawal_is_silent(const struct cluster *cluster)
 {
@@ -28,8 +34,7 @@ static bool withdrawal_can_be_replaced(const struct cluster *cluster)
         if (node == cluster->myself || node_has(node, NODE_FAIL | NODE_PFAIL) || !link_is_up(node))
             continue;
         voters += node_votes(node);
-        replica =
-            replica || (node->primary == cluster->myself && !node_has(node, NODE_NO_FAILOVER));
+        replica = replica || manual_failover_may_invite(cluster, node);
     }
     return replica && voters >= health_get_majority(cluster);
 }
@@ -44,12 +49,44 @@ static void withdrawal_end(struct cluster *cluster)
     cluster_log(cluster, LOG_NOTICE, "This node is responding on the cluster bus again");
 }
 
+/* A manual failover pauses the clients, so one that fails is not repeated at once. */
+static void withdrawal_invite(struct cluster *cluster)
+{
+    struct withdrawal *withdrawal = &cluster->withdrawal;
+    unsigned count = 0;
+    if (cluster->manual_failover.deadline != 0)
+        withdrawal->invite_at = cluster->now + cluster->config.node_timeout;
+    if (cluster->now < withdrawal->invite_at)
+        return;
+    withdrawal->invite_at = cluster->now + INVITE_MS;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        count += manual_failover_may_invite(cluster, cluster->nodes.items[i]);
+    if (count == 0)
+        return;
+    if (withdrawal->invited == 0)
+        cluster_log(cluster, LOG_WARNING,
+            "This node has been unable to write to its disk for longer than cluster-node-timeout. "
+            "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
+            "does so, and only if it is connected and its own disk works");
+    unsigned turn = withdrawal->invited++ % count;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        if (manual_failover_may_invite(cluster, cluster->nodes.items[i]) && turn-- == 0)
+            outgoing_header_only(
+                cluster, cluster->nodes.items[i], MESSAGE_MFSTART, MESSAGE_DISK_FAILED);
+}
+
 void withdrawal_tick(struct cluster *cluster)
 {
     struct withdrawal *withdrawal = &cluster->withdrawal;
     int64_t timeout = cluster->config.node_timeout;
-    bool unfit = cluster->config.failover_on_disk_failure && node_votes(cluster->myself) &&
-                 cluster->host.replication(cluster->host.context).unwritten_ms > timeout;
+    struct cluster_replication disk = { 0 };
+    if (cluster->config.failover_on_disk_failure && node_votes(cluster->myself))
+        disk = cluster->host.replication(cluster->host.context);
+    bool unfit = disk.disk_stalled_ms > timeout;
+    if (disk.disk_failed_ms > timeout)
+        withdrawal_invite(cluster);
+    else
+        withdrawal->invited = 0;
     if (withdrawal->since != 0) {
         bool in_vain = cluster->now - withdrawal->since > timeout * SILENCE;
         if (unfit && in_vain)
@@ -60,8 +97,8 @@ void withdrawal_tick(struct cluster *cluster)
                withdrawal_can_be_replaced(cluster)) {
         withdrawal->since = cluster->now;
         cluster_log(cluster, LOG_WARNING,
-            "This node has been unable to write to its disk for longer than cluster-node-timeout. "
-            "It will stop responding on the cluster bus, so that a replica can take over "
+            "A write to this node's disk has been blocked for longer than cluster-node-timeout. "
+            "The node will stop responding on the cluster bus, so that a replica can take over "
             "(cluster-failover-on-disk-failure)");
     }
 }

@@ -11,9 +11,11 @@ struct cluster;
 struct withdrawal {
     int64_t since;      /* when this node went silent; 0: it is not silent */
     int64_t not_before; /* after an unsuccessful attempt */
+    int64_t invite_at;  /* when the next replica may be invited */
+    unsigned invited;   /* invitations since the disk failed */
 };
 
-/* Begins or ends the silence. */
+/* Invites a replica, or begins or ends the silence. */
 void withdrawal_tick(struct cluster *cluster);
 bool withdrawal_is_silent(const struct cluster *cluster);
 

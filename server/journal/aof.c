@@ -12,8 +12,6 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { REFUSAL_MS = 1000 /* clients' writes are refused within this time of a disk failure */ };
-
 struct aof *aof_create(
     const struct aof_options *options, struct journal *journal, struct error *error)
 {
@@ -331,7 +329,7 @@ bool aof_lacks_data(const struct aof *aof)
 
 /* Watches one offset at a time: when the file has reached it, the journal's current offset is
  * watched next. */
-int64_t aof_waiting_ms(struct aof *aof, int64_t *offset)
+int64_t aof_waiting_ms(struct aof *aof)
 {
     struct aof_watch *watch = &aof->watch;
     int64_t now = clock_monotonic_ms(), end = journal_offset(aof->journal);
@@ -341,9 +339,6 @@ int64_t aof_waiting_ms(struct aof *aof, int64_t *offset)
         watch->offset = end;
         watch->since = now;
     }
-    if (now - watch->since <= REFUSAL_MS)
-        watch->last_offset = end;
-    *offset = watch->last_offset;
     return now - watch->since;
 }
 

@@ -144,10 +144,8 @@ int aof_errno(const struct aof *aof);
  * succeeded. */
 bool aof_lacks_data(const struct aof *aof);
 /* For how long, in ms, the file has not accepted a write (under appendfsync always: has not fsynced
- * it), or has failed. 0: all is well. *offset: the journal offset shortly after the stall began, so
- * that the last writes that clients made are before it. One thread must call this several times per
- * second. */
-int64_t aof_waiting_ms(struct aof *aof, int64_t *offset);
+ * it), or has failed. 0: all is well. One thread must call this several times per second. */
+int64_t aof_waiting_ms(struct aof *aof);
 /* Bytes of the journal that have not been written to the file yet (write, not fsync), to slow down
  * clients if there are too many. */
 int64_t aof_lag(const struct aof *aof);

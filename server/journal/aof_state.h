@@ -8,9 +8,8 @@
 #include "server/journal/aof_writer.h"
 
 struct aof_watch {
-    int64_t offset;      /* the file has not reached it yet, or had reached it before it failed */
-    int64_t since;       /* monotonic ms */
-    int64_t last_offset; /* of the journal, when clients could still write */
+    int64_t offset; /* the file has not reached it yet, or had reached it before it failed */
+    int64_t since;  /* monotonic ms */
 };
 
 struct aof {

@@ -9,7 +9,6 @@
 #include "server/dispatch/busy_scripts.h"
 #include "server/persistence/persistence.h"
 #include "server/replication/primary_link_status.h"
-#include "server/request/condition.h"
 #include "server/sys/clock.h"
 
 enum {
@@ -25,17 +24,6 @@ enum {
     PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest or scripts are killed */
 };
 
-/* Whether to report how much is on this node's disk. The primary interprets an old offset as a
- * failed disk (replicas_can_write), so with `appendfsync no` an old offset is reported only after a
- * failure; and without an append-only file only if a save has failed, as 0. */
-static bool primary_stream_tells_fsynced(int64_t applied, int64_t fsynced)
-{
-    const struct aof *aof = persistence_aof();
-    return aof_errno(aof) != 0 || aof_lacks_data(aof) || fsynced >= applied ||
-           condition_all() & CONDITION_RDB_FAILING ||
-           (fsynced >= 0 && config_number(CONFIG_APPENDFSYNC) != CONFIG_FSYNC_NO);
-}
-
 static void primary_stream_queue_ack(struct primary_stream *stream)
 {
     char digits[NUMBER_TEXT_MAX];
@@ -44,10 +32,9 @@ static void primary_stream_queue_ack(struct primary_stream *stream)
             fsynced = aof_synced_offset(persistence_aof());
     struct bytes words[] = { BYTES("REPLCONF"), BYTES("ACK"),
         { digits, number_format(digits, applied) }, BYTES("FACK"),
-        { fsynced_digits, number_format(fsynced_digits, fsynced > 0 ? fsynced : 0) } };
+        { fsynced_digits, number_format(fsynced_digits, fsynced) } };
     if (stream->out.len == 0)
-        resp_write_command(
-            &stream->out, words, primary_stream_tells_fsynced(applied, fsynced) ? 5 : 3);
+        resp_write_command(&stream->out, words, fsynced >= 0 ? 5 : 3);
     if (stream->applier.wants_ack)
         stream->fsync_wanted = applied;
     if (fsynced < 0 || fsynced >= stream->fsync_wanted)

@@ -77,7 +77,6 @@ void replica_acknowledge(struct replica *replica, int64_t offset, int64_t fsynce
     int64_t written = journal_offset(replicas_journal());
     replicas_lock();
     replica->ack_ms = clock_monotonic_ms();
-    replica->tells_fsynced = fsynced >= 0;
     replicas_unlock();
     if (replica->state == REPLICA_LOADING || replica->state == REPLICA_BUFFERING) {
         replica_set_state(replica, REPLICA_ONLINE);

@@ -41,7 +41,6 @@ struct replica {
     struct gate_follower
         *follower;                 /* the offset that it has acknowledged; from REPLICA_ONLINE on */
     struct gate_follower *fsynced; /* the offset that is on its disk, if it says so */
-    bool tells_fsynced;            /* its last acknowledgement included that offset */
 
     /* Set by any worker, under replicas_lock(). */
     int64_t start_ms; /* monotonic: when its snapshot is to be requested */

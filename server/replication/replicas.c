@@ -287,18 +287,6 @@ bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replic
     return found;
 }
 
-bool replicas_can_write(int64_t offset)
-{
-    bool found = false;
-    pthread_mutex_lock(&mutex);
-    for (const struct replica *replica = replicas.first; replica && !found; replica = replica->next)
-        found = replica->state == REPLICA_ONLINE &&
-                gate_follower_offset(replica->follower) >= offset &&
-                (!replica->tells_fsynced || gate_follower_offset(replica->fsynced) >= offset);
-    pthread_mutex_unlock(&mutex);
-    return found;
-}
-
 size_t replicas_list(struct replica_status *out, size_t max)
 {
     size_t count = 0;

@@ -52,10 +52,6 @@ size_t replicas_list(struct replica_status *out, size_t max);
  * address and port, or empty for any. acknowledged < 0: in any state. False if there is none. */
 bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replica_status *out);
 
-/* Whether an online replica has acknowledged the writes up to the offset, and has written them to
- * its own disk. A replica that does not say what is on its disk can write. */
-bool replicas_can_write(int64_t offset);
-
 /* Replicas that have sent PSYNC or SYNC; that are online; that are online and gave a sign of life
  * within max_lag_ms. */
 struct replicas_count {

@@ -66,22 +66,6 @@ struct replication_status replication_status(void)
     return status;
 }
 
-/* For how long this node's disk has kept it from taking writes: they can't be appended to the file,
- * or are refused because a save has failed. 0 also if no replica would be a better primary, because
- * it lacks writes or its disk is full, too. A replica whose save has failed has nothing on its disk, or
- * what its append-only file has (primary_link.c). */
-static int64_t replication_unwritten_ms(void)
-{
-    int64_t offset;
-    int64_t unwritten = aof_waiting_ms(persistence_aof(), &offset),
-            unsaved = rdb_save_refusing_ms();
-    if (unwritten > 0 && !replicas_can_write(offset))
-        unwritten = 0;
-    if (unsaved > unwritten && replicas_can_write(1))
-        return unsaved;
-    return unwritten;
-}
-
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
@@ -92,10 +76,14 @@ struct cluster_replication replication_for_cluster(void)
         age = now - status.last_io_ms;
     else if (status.ever_connected)
         age = now - status.down_since_ms;
+    struct aof *aof = persistence_aof();
+    bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);
+    int64_t unwritten = aof_waiting_ms(aof), unsaved = rdb_save_refusing_ms();
     return (struct cluster_replication){ .offset = (uint64_t)status.offset,
         .link_up = link_up,
         .age = age,
-        .unwritten_ms = replication_unwritten_ms(),
+        .disk_failed_ms = aof_fails && unwritten > unsaved ? unwritten : unsaved,
+        .disk_stalled_ms = aof_fails ? 0 : unwritten,
         .behind = primary_link_is_behind(),
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,

@@ -79,7 +79,7 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either, VARIANT_TES
     cluster_wait_ok(cluster, 2000);
 }
 
-/* The replica is missing writes, and the other primaries would elect it nevertheless. */
+/* The replica is missing writes. */
 Test(disk_failover, primary_stays_if_the_replica_is_not_connected, VARIANT_TEST)
 {
     const char *disk = small_disk_mount(400);
@@ -91,7 +91,7 @@ Test(disk_failover, primary_stays_if_the_replica_is_not_connected, VARIANT_TEST)
     node_expect(full, "OK", "SET {06S}new 1");
     small_disk_fill(disk);
     node_expect(full, "-MISCONF *", "SET {06S} %s", scratch_printf("%10000s", "x"));
-    assert_for(2 * TIMEOUT_MS + 3000, node_has_role(full, "master"));
+    assert_for(TIMEOUT_MS + 3000, node_has_role(full, "master"));
 
     node_expect(full, "OK", "ACL SETUSER default +psync"); /* PING is answered with MISCONF */
     wait_until(30000, node_has_role(cluster->nodes[3], "master"));

@@ -82,7 +82,8 @@ struct sim_node {
     bool lost_data;            /* it was restarted without its data, and has received none since */
     bool primary_lost_data;    /* a replica: its primary has less than it has */
     int64_t writes_paused_until;
-    int64_t disk_failed; /* when; 0: it works */
+    enum sim_disk disk;
+    int64_t disk_since;
     bool behind;
     struct slot_set keys;
 };
@@ -507,7 +508,8 @@ static struct cluster_replication sim_replication_state(void *context)
         .primary_lost_data = node->primary_lost_data,
         .link_up = node->heard != 0 && node->sync_since != 0,
         .age = node->heard != 0 ? node->sim->now - node->heard : -1,
-        .unwritten_ms = node->disk_failed != 0 ? node->sim->now - node->disk_failed : 0,
+        .disk_failed_ms = node->disk == SIM_DISK_FULL ? node->sim->now - node->disk_since : 0,
+        .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
         .behind = node->behind,
         .replicas = UINT_MAX, /* PSYNC is not simulated */
     };
@@ -926,9 +928,10 @@ void sim_refuse(struct sim *sim, unsigned node, bool refuse)
         sim_reset_connections(sim, node);
 }
 
-void sim_fail_disk(struct sim *sim, unsigned node, bool fail)
+void sim_set_disk(struct sim *sim, unsigned node, enum sim_disk disk)
 {
-    sim->nodes[node].disk_failed = fail ? sim->now : 0;
+    sim->nodes[node].disk = disk;
+    sim->nodes[node].disk_since = sim->now;
 }
 
 void sim_hold_back(struct sim *sim, unsigned node, bool behind)

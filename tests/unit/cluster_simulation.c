@@ -132,7 +132,7 @@ static void refuse_or_not(struct sim *sim, const struct sim_options *options)
 
 static void fail_disk_or_not(struct sim *sim, const struct sim_options *options)
 {
-    sim_fail_disk(sim, draw_node(sim, options), sim_random(sim, 2) == 0);
+    sim_set_disk(sim, draw_node(sim, options), (enum sim_disk)sim_random(sim, SIM_DISK_STATES));
 }
 
 static void manual_failover(struct sim *sim, const struct sim_options *options)
@@ -233,7 +233,7 @@ static void end_faults(struct sim *sim, const struct sim_options *options)
     sim_heal(sim);
     for (unsigned i = 0; i < options->nodes; i++) {
         sim_refuse(sim, i, false);
-        sim_fail_disk(sim, i, false);
+        sim_set_disk(sim, i, SIM_DISK_WORKS);
         sim_resume(sim, i);
         if (!sim_is_up(sim, i))
             sim_start(sim, i);

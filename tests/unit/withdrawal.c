@@ -19,7 +19,7 @@ static void expect_replaced(struct sim *sim)
 Test(withdrawal, replica_takes_over)
 {
     struct sim *sim = sim_create_formed(6, 3, 1);
-    sim_fail_disk(sim, 0, true);
+    sim_set_disk(sim, 0, SIM_DISK_HANGS);
     expect_replaced(sim);
     sim_free(sim);
 }
@@ -27,9 +27,9 @@ Test(withdrawal, replica_takes_over)
 Test(withdrawal, short_failure_changes_nothing)
 {
     struct sim *sim = sim_create_formed(6, 3, 2);
-    sim_fail_disk(sim, 0, true);
+    sim_set_disk(sim, 0, SIM_DISK_HANGS);
     sim_run(sim, SIM_TIMEOUT - 100);
-    sim_fail_disk(sim, 0, false);
+    sim_set_disk(sim, 0, SIM_DISK_WORKS);
     sim_run(sim, 3 * SIM_TIMEOUT);
     cr_expect(sim_is_settled(sim), "%s", sim_reason(sim));
     cr_expect(sim_takes_writes(sim, 0));
@@ -49,9 +49,9 @@ static bool somebody_suspects(struct sim *sim, void *context)
 Test(withdrawal, nobody_suspects_a_primary_whose_disk_works_again)
 {
     struct sim *sim = sim_create_formed(6, 3, 5);
-    sim_fail_disk(sim, 0, true);
+    sim_set_disk(sim, 0, SIM_DISK_HANGS);
     cr_assert(sim_run_until(sim, somebody_suspects, NULL, 4 * SIM_TIMEOUT));
-    sim_fail_disk(sim, 0, false);
+    sim_set_disk(sim, 0, SIM_DISK_WORKS);
     sim_run(sim, 2 * SIM_TIMEOUT);
     cr_expect(sim_is_settled(sim), "%s", sim_reason(sim));
     cr_expect(sim_takes_writes(sim, 0));
@@ -64,7 +64,7 @@ Test(withdrawal, primary_without_replica_stays)
     struct sim *sim = sim_create_formed(6, 3, 3);
     sim_kill(sim, 3);
     sim_run(sim, 3 * SIM_TIMEOUT);
-    sim_fail_disk(sim, 0, true);
+    sim_set_disk(sim, 0, SIM_DISK_HANGS);
     for (int i = 0; i < 40; i++) {
         sim_run(sim, SIM_TIMEOUT / 4);
         cr_assert(cluster_is_ok(sim_cluster(sim, 0)) && cluster_is_ok(sim_cluster(sim, 1)));
@@ -80,10 +80,46 @@ Test(withdrawal, primary_that_nobody_replaces_comes_back)
     struct sim *sim = sim_create_formed(6, 3, 4);
     for (unsigned i = 1; i < 3; i++)
         sim_cut(sim, 3, i, true);
-    sim_fail_disk(sim, 0, true);
+    sim_set_disk(sim, 0, SIM_DISK_HANGS);
     sim_run(sim, 3 * SIM_TIMEOUT);
     cr_expect_not(cluster_is_ok(sim_cluster(sim, 1)));
     sim_run(sim, 7 * SIM_TIMEOUT);
     cr_expect(sim_owns_slots(sim, 0) && cluster_is_ok(sim_cluster(sim, 0)));
     sim_free(sim);
+}
+
+/* Runs the cluster, and expects that it stays up all the time. */
+static void expect_no_outage(struct sim *sim, unsigned healthy)
+{
+    for (int i = 0; i < 200; i++) {
+        sim_run(sim, SIM_TIMEOUT / 20);
+        cr_assert(cluster_is_ok(sim_cluster(sim, healthy)));
+    }
+    cr_expect(sim_is_settled(sim), "%s", sim_reason(sim));
+    cr_expect_eq(sim_doubled(sim), 0);
+}
+
+Test(withdrawal, most_primaries_hand_over_when_their_disks_are_full)
+{
+    struct sim *sim = sim_create_formed(6, 3, 6);
+    sim_set_disk(sim, 0, SIM_DISK_FULL);
+    sim_set_disk(sim, 1, SIM_DISK_FULL);
+    expect_no_outage(sim, 2);
+    cr_expect(sim_owns_slots(sim, 3) && sim_owns_slots(sim, 4));
+    sim_free(sim);
+}
+
+Test(withdrawal, only_a_replica_whose_disk_works_takes_over)
+{
+    for (unsigned healthy = 3; healthy <= 6; healthy += 3) {
+        struct sim *sim = sim_create_formed(9, 3, 7);
+        for (unsigned i = 0; i <= 6; i += 3)
+            sim_set_disk(sim, i, SIM_DISK_FULL);
+        expect_no_outage(sim, 2);
+        cr_expect(sim_owns_slots(sim, 0));
+        sim_set_disk(sim, healthy, SIM_DISK_WORKS);
+        expect_no_outage(sim, 2);
+        cr_expect(sim_owns_slots(sim, healthy));
+        sim_free(sim);
+    }
 }
