@@ -229,7 +229,7 @@ struct finding_text finding_save_elsewhere(
     int replica = primary->replica ? MODEL_NOBODY : model_best_replica(model, primary);
     if (replica == MODEL_NOBODY || !model->nodes[replica]->figures.link_up ||
         replica_json_of(model, model->nodes[replica]) == REPLICA_JSON_LACKS ||
-        model->nodes[replica]->figures.save_failed || model->nodes[replica]->figures.append_failed)
+        model_node_has_disk_error(model->nodes[replica]))
         return text;
     struct finding_text name = finding_node_name(model, replica);
     text_print(text.text, sizeof text.text, "; until then, %s can take over: %s failover %s",

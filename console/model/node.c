@@ -133,6 +133,11 @@ bool model_node_may_hide_keys(const struct model_node *node)
            strverscmp(node->figures.version, "redis 8.1") >= 0;
 }
 
+bool model_node_has_disk_error(const struct model_node *node)
+{
+    return node->figures.save_failed || node->figures.append_failed || node->figures.rewrite_failed;
+}
+
 bool model_node_disk_stops_writes(const struct model_node *node)
 {
     const struct model_settings *settings = &node->settings;

@@ -32,7 +32,7 @@ static void operation_begin(struct operation *operation)
     if (result == OPERATION_FILE_FAILED)
         step_log(operation,
             "if slotctl is killed, \"slotctl resume\" won't list this operation: %s", error.text);
-    step_begin(operation);
+    step_disk_check(operation);
 }
 
 struct operation *operation_start(struct client *client, const struct plan *plan,

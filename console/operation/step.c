@@ -5,6 +5,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/client.h"
+#include "console/client/node.h"
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
@@ -66,6 +67,7 @@ void step_init(struct operation *operation)
 void step_free(struct operation *operation)
 {
     model_key_count_cancel(operation->guard.count);
+    client_node_free(operation->disk.node);
     step_close(operation);
     free(operation->connections);
     step_parts_free(operation->parts);

@@ -70,6 +70,11 @@ struct operation {
     struct step_sample samples[STEP_SAMPLES];
     unsigned sample_count;
 
+    struct {
+        struct client_node *node; /* owned; the one that is being asked; NULL: none */
+        size_t next;              /* index in the model */
+    } disk;
+
     /* State of the running step. */
     struct {
         unsigned polls;                /* so far */
@@ -141,6 +146,9 @@ void step_count_slot(struct operation *operation);
 
 /* Calls next from the loop after ms. A later call replaces an earlier one. */
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation));
+/* Calls step_begin for the first step, unless the plan would make a node with a full disk exit:
+ * then it ends the operation. */
+void step_disk_check(struct operation *operation);
 /* Begins the step operation->step, or ends the operation if there is none. */
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */

@@ -201,3 +201,23 @@ static void new_nodes_and_imports_survive_them(void)
 }
 
 TEST_BOTH(console_hosts, new_nodes_and_imports_survive_them, LONG_TEST)
+
+Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    disk = small_disk_mount(400);
+    cluster = cluster_start(
+        1, 0, "dir %s\ncluster-announce-ip 127.0.0.1\nrepl-diskless-sync-delay 0\n", disk);
+    struct node *full = cluster->nodes[0], *spare = node_start("cluster-enabled yes\n");
+    const char *add = scratch_printf(
+        "-p %d --yes add %s --to %d", node_port(full), node_address(spare), node_port(full));
+    node_expect(full, "OK", "SET unsaved 1");
+    small_disk_fill(disk);
+    node_text(full, "BGSAVE");
+    wait_until(20000, node_info_is(full, "rdb_last_bgsave_status", "err"));
+    cr_expect_eq(slotctl("%s", add), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
+    cr_expect_eq(slotctl("%s", add), 0, "%s", slotctl_output);
+    node_expect(spare, "1", "DBSIZE");
+}
