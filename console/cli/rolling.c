@@ -197,6 +197,20 @@ static int rolling_check_failover(struct cli *cli, const struct cli_node *node)
                     : CLI_DONE;
 }
 
+/* A restart clears the error, so the node would be promoted although its disk is still full. It
+ * might also be unable to receive its data again. */
+static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
+{
+    for (int i = 0; i < (int)cli->model->node_count; i++)
+        if (model_node_has_disk_error(cli->model->nodes[i]) &&
+            rolling_includes(nodes, &cli->model->nodes[i]->id))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s can't save its data, so a restart could lose its copy of the keys: repair that "
+                "first; slotctl check shows how",
+                finding_node_name(cli->model, i).text);
+    return CLI_DONE;
+}
+
 /* The command may restart the node without its data. Since the last wait for the replicas, the node
  * may have become a primary, or its primary may have failed or may have JSON by now. */
 static int rolling_guard(struct cli *cli, const struct cli_node *node, const char *program)
@@ -209,11 +223,12 @@ static int rolling_guard(struct cli *cli, const struct cli_node *node, const cha
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
     struct cli_node next = *node;
-    return guard_permits(model, &request, &error)
-               ? rolling_check_json(
-                     cli, &(struct cli_nodes){ .items = &next, .count = 1 }, program, false)
-               : cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
-                     error.text);
+    struct cli_nodes one = { .items = &next, .count = 1 };
+    if (!guard_permits(model, &request, &error))
+        return cli_fail(
+            cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name, error.text);
+    int code = rolling_check_disks(cli, &one);
+    return code == CLI_DONE ? rolling_check_json(cli, &one, program, false) : code;
 }
 
 /* A command that restarts the old program succeeds, too. */
@@ -467,6 +482,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE)
         code = rolling_check_keys(cli, &nodes);
+    if (code == CLI_DONE)
+        code = rolling_check_disks(cli, &nodes);
     if (code == CLI_DONE)
         code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {

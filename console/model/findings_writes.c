@@ -59,9 +59,13 @@ static void findings_find_failed_save(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         const struct model_figures *figures = &node->figures;
+        const struct model_settings *settings = &node->settings;
+        bool stops =
+            node->says_misconf || (settings->values[SETTING_SAVE][0] != '\0' &&
+                                      strcmp(settings->values[SETTING_STOP_WRITES], "no") != 0);
         if (node->figures_at == 0 || node->contact != MODEL_ANSWERED)
             continue;
-        bool refuses = model_node_disk_stops_writes(node);
+        bool refuses = figures->append_failed || (figures->save_failed && stops);
         if (!refuses && !figures->save_failed && figures->rewrite_failed)
             findings_add_failed_rewrite(row, model, findings, i);
         if (!refuses && !figures->save_failed)

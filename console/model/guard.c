@@ -498,10 +498,10 @@ static bool guard_check_hand_over(
         return false;
     if (capacity_loses_keys(node, model->nodes[primary]))
         return capacity_fail(model, replica, primary, error);
-    if (model_node_disk_stops_writes(node) && !model_node_disk_stops_writes(model->nodes[primary]))
+    if (model_node_has_disk_error(node) && !model_node_has_disk_error(model->nodes[primary]))
         return error_set(error,
-            "%s can't save its data, so as a primary it would refuse writes: repair that first; "
-            "slotctl check shows how",
+            "%s can't save its data, so as a primary it could refuse writes, or lose its keys in a "
+            "restart: repair that first; slotctl check shows how",
             name.text);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||

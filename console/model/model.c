@@ -218,8 +218,8 @@ static bool model_is_better_replica(
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);
     if (a_json != b_json)
         return a_json > b_json;
-    if (a->figures.link_up && model_node_disk_stops_writes(a) != model_node_disk_stops_writes(b))
-        return model_node_disk_stops_writes(b);
+    if (a->figures.link_up && model_node_has_disk_error(a) != model_node_has_disk_error(b))
+        return model_node_has_disk_error(b);
     bool a_is_small = model_is_too_small(model, a), b_is_small = model_is_too_small(model, b);
     return a_is_small != b_is_small ? b_is_small : a->figures.offset > b->figures.offset;
 }

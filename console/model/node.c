@@ -138,15 +138,6 @@ bool model_node_has_disk_error(const struct model_node *node)
     return node->figures.save_failed || node->figures.append_failed || node->figures.rewrite_failed;
 }
 
-bool model_node_disk_stops_writes(const struct model_node *node)
-{
-    const struct model_settings *settings = &node->settings;
-    bool stops =
-        node->says_misconf || (settings->values[SETTING_SAVE][0] != '\0' &&
-                                  strcmp(settings->values[SETTING_STOP_WRITES], "no") != 0);
-    return node->figures.append_failed || (node->figures.save_failed && stops);
-}
-
 bool model_node_deletes_strays(const struct model_node *node)
 {
     return strncmp(node->figures.version, "valkey ", 7) == 0;

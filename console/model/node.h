@@ -345,8 +345,6 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 bool model_node_may_hide_keys(const struct model_node *node);
 /* Whether its last save, or its last write to or rewrite of the append-only file has failed. */
 bool model_node_has_disk_error(const struct model_node *node);
-/* Whether it refuses writes because it can't save its data, or would do so as a primary. */
-bool model_node_disk_stops_writes(const struct model_node *node);
 /* Whether it is Valkey, which deletes the keys of slots that it neither owns nor imports: 8.1 in a
  * restart, and 9.1 also when it is promoted. */
 bool model_node_deletes_strays(const struct model_node *node);

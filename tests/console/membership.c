@@ -7,6 +7,7 @@
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 TestSuite(console_membership, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
@@ -357,3 +358,21 @@ static void function_libraries_are_not_left_behind(void)
 }
 
 TEST_BOTH(console_membership, function_libraries_are_not_left_behind)
+
+Test(console_membership, a_replica_that_cannot_save_is_neither_promoted_nor_restarted, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *replica = cluster->nodes[1];
+    int port = cluster_first_port(cluster);
+    unlink(node_path(replica, "dump.rdb"));
+    folder_make(node_path(replica, "dump.rdb")); /* saves fail, as on a full disk */
+    node_text(replica, "BGSAVE");
+    wait_until(10000, node_info_is(replica, "rdb_last_bgsave_status", "err"));
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(slotctl("-p %d --yes %s", port,
+                         i == 0 ? "rolling true" : scratch_printf("failover %d", port)),
+            1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("can't save its data"), "%s", slotctl_output);
+        cr_expect_not(slotctl_printed("1 of 2"), "%s", slotctl_output);
+    }
+}

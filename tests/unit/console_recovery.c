@@ -735,8 +735,8 @@ Test(console_recovery, a_primary_does_not_hand_over_to_a_replica_with_a_full_dis
     struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
     for (int full = 7004; full <= 7005; full++) {
         struct model_figures *figures = &model->nodes[fake_cluster_find(model, full)]->figures;
-        figures->append_failed = true;
-        expect_guard((struct guard_request){ GUARD_HAND_OVER, full, 7001 }, "would refuse writes");
+        *(full == 7004 ? &figures->append_failed : &figures->rewrite_failed) = true;
+        expect_guard((struct guard_request){ GUARD_HAND_OVER, full, 7001 }, "can't save its data");
         cr_expect_neq(model_best_replica(model, primary), fake_cluster_find(model, full));
         primary->figures.append_failed = true;
         expect_guard((struct guard_request){ GUARD_HAND_OVER, full, 7001 }, NULL);
