@@ -147,6 +147,7 @@ static void plan_add_note_risks(
         struct finding_text lack = capacity_describe(model, node, primary);
         if (lack.text[0] != '\0')
             plan_note(plan, "note: %s", lack.text);
+        plan_note_unsaved(plan, model, node, primary);
         if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
             plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);
         else if (!model_node_reads(model->nodes[node], model->nodes[primary]))

@@ -432,6 +432,19 @@ static void plan_build_note_json(struct plan *plan, const struct model *model)
     }
 }
 
+void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from)
+{
+    char note[400];
+    snprintf(note, sizeof note,
+        "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. To "
+        "prevent that, enable appendonly on it first",
+        finding_node_name(model, to).text);
+    if (model_node_saving(model->nodes[to]) == MODEL_SAVES_NOTHING &&
+        model_node_saving(model->nodes[from]) > MODEL_SAVES_NOTHING &&
+        strstr(plan->notes, note) == NULL)
+        plan_note(plan, "%s", note);
+}
+
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -442,6 +455,8 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     plan_build_note_sample(plan, model);
     plan_note_memory(plan, model);
     plan_build_note_json(plan, model);
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        plan_note_unsaved(plan, model, move.to, move.from);
 }
 
 void plan_update_figures(struct plan *plan, const struct model *model)

@@ -16,6 +16,8 @@ void plan_add_members(struct plan *plan, const struct model *model, bool primari
  * other nodes, and isn't in the plan yet. Otherwise returns PLAN_NO_NODE and an error. */
 int plan_add_empty(struct plan *plan, const struct model *model, const struct address *address,
     struct error *error);
+/* Warns if keys go from a node that saves them to one that doesn't. Both are indexes in the model. */
+void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from);
 /* The primary of a node of the model: a primary is its own. MODEL_NOBODY: not known. */
 int plan_primary_of(const struct model *model, int index);
 /* The primary to which a weight of a rebalance applies. MODEL_NOBODY: there is none. */

@@ -376,3 +376,17 @@ Test(console_membership, a_replica_that_cannot_save_is_neither_promoted_nor_rest
         cr_expect_not(slotctl_printed("1 of 2"), "%s", slotctl_output);
     }
 }
+
+Test(console_membership, plans_warn_of_a_node_that_saves_nothing, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *saves = cluster->nodes[0], *node = cluster_add_node(cluster, NULL);
+    int port = node_port(saves);
+    node_expect(saves, "OK", "CONFIG SET save %s", "3600 1");
+    const char *commands[] = { scratch_printf("replace %d %s", port, node_address(node)),
+        scratch_printf("rebalance --weight %d=0", port) };
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
+        cr_expect(slotctl_printed("saves nothing to disk"), "%s", slotctl_output);
+    }
+}
