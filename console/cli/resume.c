@@ -72,7 +72,8 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_update(object, state);
     json_object_update(object, entry->about);
     json_object_del(object, "before");
-    json_object_del(object, "without_loss");
+    json_object_del(object, "identity");
+    json_object_del(object, "empties");
     json_decref(state);
     return object;
 }
@@ -142,23 +143,37 @@ static const char *resume_find_gone(const struct model *model, json_t *about, co
     return NULL;
 }
 
+/* Only the planned slots have moved. */
+static void resume_warn_of_refilled(struct cli *cli, const json_t *about)
+{
+    const struct model *model = cli_model(cli);
+    int node = model != NULL ? operation_about_find_refilled(about, model) : MODEL_NOBODY;
+    if (node == MODEL_NOBODY)
+        return;
+    struct finding_text name = finding_node_name(model, node);
+    cli_print(cli,
+        "warning: %s is not empty, because it has received other slots meanwhile; slotctl "
+        "rebalance --weight %s=0 moves them, too\n",
+        name.text, name.text);
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
     struct operation_file *file = NULL;
     struct error error;
     char name[64];
-    int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, back, cli->model);
+    int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model);
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
-    else if (emptied != MODEL_NOBODY)
+    else if (back && emptied != MODEL_NOBODY)
         code = cli_fail(cli, CLI_PROBLEM,
-            "this operation can't be %s, because %s has become a replica of a node that wasn't in "
-            "its shard. To give it slots again, remove it, add it as a primary, and run slotctl "
-            "rebalance or reshard; slotctl resume %u --forget removes the operation from the list",
-            back ? "undone" : "finished", finding_node_name(cli->model, emptied).text,
-            entry->number);
+            "this operation can't be undone, because %s has given away all its slots, and is in "
+            "another shard now. To restore its shard, remove the node, add it as a primary, and "
+            "run slotctl rebalance or reshard; slotctl resume %u --forget removes the operation "
+            "from the list",
+            finding_node_name(cli->model, emptied).text, entry->number);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
     else if (!cli->options.dry_run &&
@@ -172,6 +187,9 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     cli->file = file;
     snprintf(name, sizeof name, "operation %u", entry->number);
     code = batch_run_lines(cli, name, lines);
+    if (code == CLI_DONE && !back && !cli->options.dry_run &&
+        json_object_size(json_object_get(entry->about, "empties")) > 0)
+        resume_warn_of_refilled(cli, entry->about);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)
         code = cli_fail(cli, CLI_PROBLEM,

@@ -6,6 +6,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/operation/plan_build.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -134,21 +135,46 @@ static json_t *operation_about_return_replica(const struct plan *plan)
     return operation_about_buffer(&line);
 }
 
-/* A rebalance is refused while slots are open. One by load would measure again and choose other
- * slots, so its moves are repeated instead. `fix` also finishes the moves of others, so it accepts
- * no loss. */
+/* The IDs of the primaries that give away all their slots, as the keys of an object. */
+static json_t *operation_about_empties(const struct plan *plan)
+{
+    json_t *ids = json_object();
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind == PLAN_MOVE && plan->nodes[step->peer].slots_before > 0 &&
+            plan->nodes[step->peer].slots_after == 0)
+            json_object_set_new(ids, plan->nodes[step->peer].id.text, json_true());
+    }
+    return ids;
+}
+
+/* Whether a rebalance is continued by repeating its moves. One by load would measure again and
+ * choose other slots. And a node with weight 0 may be in another shard by then. */
+static bool operation_about_repeats_moves(const struct plan *plan)
+{
+    for (size_t i = 0; plan->kind == PLAN_REBALANCE && i < plan->node_count; i++)
+        if (plan->nodes[i].primary && plan->nodes[i].weight == 0)
+            return true;
+    return plan->by == PLAN_BY_LOAD;
+}
+
+static json_t *operation_about_moves(const struct plan *plan)
+{
+    json_t *lines = json_array();
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_MOVE)
+            json_array_append_new(
+                lines, operation_about_reshard(plan, plan->steps[i].node, plan->steps[i].slots,
+                           plan->eviction == PLAN_EVICTION_ACCEPTED));
+    return lines;
+}
+
+/* A rebalance is refused while slots are open. `fix` also finishes the moves of others, so it
+ * accepts no loss. */
 static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();
     struct buffer line = { 0 };
-    bool may_evict = plan->eviction == PLAN_EVICTION_ACCEPTED;
-    if (plan->by == PLAN_BY_LOAD) {
-        for (size_t i = 0; i < plan->step_count; i++)
-            if (plan->steps[i].kind == PLAN_MOVE)
-                json_array_append_new(lines, operation_about_reshard(plan, plan->steps[i].node,
-                                                 plan->steps[i].slots, may_evict));
-        return lines;
-    }
     if (plan->kind == PLAN_REBALANCE)
         json_array_append_new(lines, json_string("fix slots-open"));
     if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
@@ -213,17 +239,21 @@ static json_t *operation_about_back(const struct plan *plan)
 json_t *operation_about_plan(const struct plan *plan)
 {
     json_t *json = plan_to_json(plan);
+    bool repeats_moves = operation_about_repeats_moves(plan);
     json_t *about = json_pack("{s:i,s:O,s:O,s:o,s:o,s:O}", "version", VERSION, "operation",
         json_object_get(json, "operation"), "summary", json_object_get(json, "summary"), "continue",
-        operation_about_continue(plan), "back", operation_about_back(plan), "steps",
-        json_object_get(json, "steps"));
+        repeats_moves ? operation_about_moves(plan) : operation_about_continue(plan), "back",
+        operation_about_back(plan), "steps", json_object_get(json, "steps"));
     json_decref(json);
     if (plan->kind == PLAN_REPAIR) { /* a repair is the same whatever loss it accepts */
         struct plan harmless = *plan;
         harmless.eviction = PLAN_EVICTION_REFUSED;
         harmless.replace = false;
-        json_object_set_new(about, "without_loss", operation_about_continue(&harmless));
+        json_object_set_new(about, "identity", operation_about_continue(&harmless));
+    } else if (repeats_moves && plan->by != PLAN_BY_LOAD) {
+        json_object_set_new(about, "identity", operation_about_continue(plan));
     }
+    json_object_set_new(about, "empties", operation_about_empties(plan));
     operation_about_add_work(about, plan);
     return about;
 }
@@ -350,7 +380,7 @@ bool operation_about_collide(const json_t *one, const json_t *other, char *what,
 
 static const json_t *operation_about_work(const json_t *about)
 {
-    const json_t *lines = json_object_get(about, "without_loss");
+    const json_t *lines = json_object_get(about, "identity");
     return lines != NULL ? lines : json_object_get(about, "continue");
 }
 
@@ -378,54 +408,17 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
-/* Whether a primary has become a replica in another shard, as it does when it has given away its
- * last slot. After a failover, it follows one of its former replicas instead. */
-static bool operation_about_is_emptied(
-    const struct model *model, const json_t *about, const char *id)
-{
-    int node = operation_about_find(model, id);
-    return node != MODEL_NOBODY && model->nodes[node]->replica &&
-           node_id_is_set(&model->nodes[node]->primary) &&
-           !operation_about_has(json_object_get(json_object_get(about, "nodes"), id),
-               model->nodes[node]->primary.text);
-}
-
-int operation_about_find_emptied(const json_t *about, bool back, const struct model *model)
-{
-    static const char start[] = "reshard --to ";
-    size_t i;
-    json_t *line;
-    json_array_foreach(json_object_get(about, back ? "back" : "continue"), i, line)
-    {
-        char id[NODE_ID_LEN + 1];
-        if (strncmp(json_string_value(line), start, strlen(start)) != 0)
-            continue;
-        snprintf(id, sizeof id, "%s", json_string_value(line) + strlen(start));
-        if (operation_about_is_emptied(model, about, id))
-            return operation_about_find(model, id);
-    }
-    return MODEL_NOBODY;
-}
-
-bool operation_about_can_undo(const json_t *about, const struct model *model)
-{
-    return json_array_size(json_object_get(about, "back")) > 0 &&
-           (model == NULL || operation_about_find_emptied(about, true, model) == MODEL_NOBODY);
-}
-
 /* The node, or the replica that has taken over from it. A primary that was replaced during a
  * reshard can still be one when it is back: it hasn't heard of the failover yet, or it keeps the
  * slots that it took last. In that case its successor has more slots. */
 static int operation_about_find_heir(const struct model *model, const json_t *about, const char *id)
 {
     int node = operation_about_find(model, id);
-    const char *operation = json_string_value(json_object_get(about, "operation"));
+    bool reshards = strcmp(json_string_value(json_object_get(about, "operation")), "reshard") == 0;
     bool answers = node != MODEL_NOBODY && !model_node_is_lost(model->nodes[node]);
     size_t i;
     json_t *replica;
-    /* A replica stands for its primary in all commands, except as a node with weight 0. */
-    if (id == NULL ||
-        (answers && strcmp(operation, model->nodes[node]->replica ? "rebalance" : "reshard") != 0))
+    if (id == NULL || (answers && (model->nodes[node]->replica || !reshards)))
         return node;
     json_array_foreach(json_object_get(json_object_get(about, "nodes"), id), i, replica)
     {
@@ -436,6 +429,77 @@ static int operation_about_find_heir(const struct model *model, const json_t *ab
             return heir;
     }
     return node;
+}
+
+/* The primary of the shard that the node with this ID is in now. */
+static int operation_about_find_primary(
+    const struct model *model, const json_t *about, const char *id)
+{
+    int node = operation_about_find_heir(model, about, id);
+    return node != MODEL_NOBODY ? plan_primary_of(model, node) : MODEL_NOBODY;
+}
+
+/* Whether a primary has given away its last slot as planned, and has joined another shard. Its role
+ * doesn't show that, because of failovers. So the test is whether its shard has slots, but none
+ * that is still to leave. */
+static bool operation_about_is_emptied(
+    const struct model *model, const json_t *about, const char *id)
+{
+    size_t i;
+    json_t *step;
+    int primary = operation_about_find_primary(model, about, id);
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
+        json_object_get(json_object_get(about, "empties"), id) == NULL)
+        return false;
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *source = json_string_value(json_object_get(step, "peer")),
+                   *target = json_string_value(json_object_get(step, "node"));
+        struct slot_set slots = operation_about_slots(step);
+        if (source != NULL && strcmp(source, id) == 0 &&
+            operation_about_find_primary(model, about, target) != primary &&
+            slot_set_overlaps(&slots, &model->nodes[primary]->slots))
+            return false;
+    }
+    return true;
+}
+
+int operation_about_find_emptied(const json_t *about, const struct model *model)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach(json_object_get(about, "empties"), id, value)
+    {
+        if (operation_about_is_emptied(model, about, id))
+            return operation_about_find_heir(model, about, id);
+    }
+    return MODEL_NOBODY;
+}
+
+int operation_about_find_refilled(const json_t *about, const struct model *model)
+{
+    size_t i;
+    const char *id;
+    json_t *value, *step;
+    json_object_foreach(json_object_get(about, "empties"), id, value)
+    {
+        int node = operation_about_find_heir(model, about, id);
+        bool is_refilled = node != MODEL_NOBODY && model->nodes[node]->slot_count > 0;
+        json_array_foreach(json_object_get(about, "steps"), i, step)
+        {
+            const char *target = json_string_value(json_object_get(step, "node"));
+            is_refilled &= operation_about_find_primary(model, about, target) != node;
+        }
+        if (is_refilled)
+            return node;
+    }
+    return MODEL_NOBODY;
+}
+
+bool operation_about_can_undo(const json_t *about, const struct model *model)
+{
+    return json_array_size(json_object_get(about, "back")) > 0 &&
+           (model == NULL || operation_about_find_emptied(about, model) == MODEL_NOBODY);
 }
 
 bool operation_about_is_of(const json_t *about, const struct model *model)
@@ -495,11 +559,7 @@ static bool operation_about_has_slots(
     const json_t *about, const json_t *step, const char *id, const struct model *model)
 {
     struct slot_set slots = operation_about_slots(step);
-    int node = operation_about_find_heir(model, about, id);
-    if (operation_about_is_emptied(model, about, id))
-        return false;
-    if (node != MODEL_NOBODY && model->nodes[node]->replica)
-        node = model_find_id(model, &model->nodes[node]->primary);
+    int node = operation_about_find_primary(model, about, id);
     for (unsigned s = 0; node != MODEL_NOBODY && s < SLOT_COUNT; s++)
         if (slot_set_has(&slots, s) && (model->slots[s].owner != node || open_slots_has(model, s)))
             return false;
@@ -552,7 +612,8 @@ static bool operation_about_is_step_undone(
         return false;
     if (strcmp(name, "move") == 0) /* a failover of the target may have lost the slots */
         return (node == MODEL_NOBODY || !model->nodes[node]->replica) &&
-               operation_about_has_slots(about, step, peer_id, model);
+               operation_about_has_slots(about, step, peer_id, model) &&
+               !operation_about_is_emptied(model, about, peer_id);
     if (strcmp(name, "failover") == 0)
         return node != MODEL_NOBODY && model->nodes[node]->replica && peer != MODEL_NOBODY &&
                !model->nodes[peer]->replica;

@@ -8,8 +8,9 @@
  * Commands are lines as in a batch file. They name nodes by ID and slots by number, and they are
  * planned anew when they run, so it does no harm if the cluster has changed, or if they are given
  * twice. "changes" are nodes whose role or membership the operation changes, "uses" those whose
- * role or membership it relies on. A repair also has "without_loss": the commands of "continue" as
- * they are if no loss is accepted. */
+ * role or membership it relies on. "empties" is {ID: true} for the primaries that give away all
+ * their slots. Where the same request can lead to different commands, "identity" replaces
+ * "continue" in the comparison of two operations. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H
 #define CONSOLE_OPERATION_OPERATION_ABOUT_H
 
@@ -40,10 +41,13 @@ bool operation_about_is_of(const json_t *about, const struct model *model);
 /* The commands of "continue" or "back". Where a replica has taken over from a node,
  * they name the replica. The caller owns the result. */
 json_t *operation_about_commands(const json_t *about, bool back, const struct model *model);
-/* A node to which these commands would move slots, but which has become a replica in another shard,
- * so that they would go to the wrong primary. MODEL_NOBODY: there is none. */
-int operation_about_find_emptied(const json_t *about, bool back, const struct model *model);
-/* Whether there are commands for "back", and no such node. model may be NULL. */
+/* A node that has given away its last slot and is in another shard now, so that the commands of
+ * "back" would move slots to the wrong primary. MODEL_NOBODY: there is none. */
+int operation_about_find_emptied(const json_t *about, const struct model *model);
+/* After all moves: a primary that was to give away all its slots, but has received others since
+ * the plan was made. MODEL_NOBODY: there is none. */
+int operation_about_find_refilled(const json_t *about, const struct model *model);
+/* Whether there are commands for "back", and no node has been emptied. model may be NULL. */
 bool operation_about_can_undo(const json_t *about, const struct model *model);
 /* Whether the model shows all that the operation was to reach. */
 bool operation_about_is_reached(const json_t *about, const struct model *model);

@@ -192,7 +192,7 @@ struct plan_rebalance_request {
     unsigned most_moves; /* by load: how many slots may move */
     size_t weight_count;
     struct plan_weight {
-        struct node_id node; /* a replica stands for its primary, unless the weight is 0 */
+        struct node_id node; /* a replica stands for its primary */
         double weight;
     } weights[]; /* of all other primaries: 1 */
 };

@@ -63,14 +63,6 @@ int plan_primary_of(const struct model *model, int index)
     return node->replica ? model_find_id(model, &node->primary) : index;
 }
 
-int plan_primary_of_weight(const struct model *model, const struct plan_weight *weight)
-{
-    int node = model_find_id(model, &weight->node);
-    return node == MODEL_NOBODY || (weight->weight == 0 && model->nodes[node]->replica)
-               ? MODEL_NOBODY
-               : plan_primary_of(model, node);
-}
-
 struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int node, int peer)
 {
     MEMORY_RESERVE(plan->steps, plan->step_capacity, plan->step_count + 1);

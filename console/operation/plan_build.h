@@ -20,8 +20,6 @@ int plan_add_empty(struct plan *plan, const struct model *model, const struct ad
 void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from);
 /* The primary of a node of the model: a primary is its own. MODEL_NOBODY: not known. */
 int plan_primary_of(const struct model *model, int index);
-/* The primary to which a weight of a rebalance applies. MODEL_NOBODY: there is none. */
-int plan_primary_of_weight(const struct model *model, const struct plan_weight *weight);
 
 /* --- steps: the returned one is valid until the next is added --- */
 

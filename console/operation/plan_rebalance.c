@@ -115,9 +115,11 @@ static bool plan_rebalance_read_loads(
 static double plan_rebalance_weight(
     const struct model *model, const struct plan_rebalance_request *request, int node)
 {
-    for (size_t i = 0; i < request->weight_count; i++)
-        if (plan_primary_of_weight(model, &request->weights[i]) == node)
+    for (size_t i = 0; i < request->weight_count; i++) {
+        int named = model_find_id(model, &request->weights[i].node);
+        if (named != MODEL_NOBODY && plan_primary_of(model, named) == node)
             return request->weights[i].weight;
+    }
     return 1;
 }
 
@@ -303,10 +305,6 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     bool good = plan_rebalance_check(model, error) &&
                 plan_rebalance_read_loads(model, plan, loads, error) &&
                 plan_rebalance_choose_nodes(model, request, balance.nodes, error);
-    for (size_t i = 0; good && i < request->weight_count; i++)
-        if (plan_primary_of_weight(model, &request->weights[i]) == MODEL_NOBODY)
-            plan_note(plan, "node %.8s is a replica and has no slots, so its weight is ignored",
-                request->weights[i].node.text);
     if (good)
         plan_rebalance_with(model, &balance, request->most_moves, plan);
     free(loads);

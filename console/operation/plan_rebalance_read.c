@@ -37,10 +37,8 @@ static bool plan_rebalance_read_weight(
         return error_set(error,
             "--weight: the weight of %.*s must be a number from 0 to %d, not \"%.*s\"",
             BYTES_SHOWN(name, 80), WEIGHT_MAX, BYTES_SHOWN(number, 40));
-    /* An emptied node becomes a replica, so a repeated command must not empty its new shard, too.
-     * Interrupted operations name nodes by their IDs, and continue with the other weights. */
+    /* An emptied node becomes a replica, so a repeated command would empty its new shard, too. */
     return weight->weight > 0 || !model->nodes[node]->replica ||
-           bytes_is(name, weight->node.text) ||
            error_set(error,
                "--weight: %.*s is a replica, and has no slots. To empty its shard, name its "
                "primary",
@@ -53,9 +51,9 @@ static bool plan_rebalance_is_new(
 {
     char name[64];
     size_t last = request->weight_count - 1;
-    int node = plan_primary_of_weight(model, &request->weights[last]);
+    int node = plan_primary_of(model, model_find_id(model, &request->weights[last].node));
     for (size_t i = 0; i < last; i++) {
-        int other = plan_primary_of_weight(model, &request->weights[i]);
+        int other = plan_primary_of(model, model_find_id(model, &request->weights[i].node));
         if (other == node && node != MODEL_NOBODY)
             return error_set(error,
                 "--weight: %s is listed twice, or together with one of its replicas",

@@ -309,8 +309,9 @@ Test(atomic_moves, pairs_of_nodes_move_at_the_same_time, VARIANT_TEST)
     slotctl_wait_clean(cluster);
     int64_t keys = node_integer(nodes[0], "DBSIZE") + node_integer(nodes[1], "DBSIZE");
     int64_t start = now_ms();
-    cr_expect_eq(slotctl("-p %d --rate %d --yes resume %d", cluster_first_port(cluster),
-                     (int)keys * 2 / 3, atoi(resume + strlen(" resume "))),
+    cr_expect_eq(
+        slotctl("-p %d --rate %d --yes rebalance --weight %d=0,%d=0", cluster_first_port(cluster),
+            (int)keys * 2 / 3, node_port(nodes[0]), node_port(nodes[1])),
         0, "%s", slotctl_output);
     cr_expect_geq(now_ms() - start, 950);
     cr_expect(slotctl_printed("8192 slots with"), "%s", slotctl_output);

@@ -173,9 +173,9 @@ Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target
 }
 
 /* Nodes 0 and 1 are to be emptied, and the move from node 1 fails. */
-static struct cluster *empty_one_of_two(int replicas)
+static struct cluster *empty_one_of_two(void)
 {
-    struct cluster *cluster = cluster_start(3, replicas, "");
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
     struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
     node_expect(second, "OK", "ACL SETUSER default -cluster|setslot");
     node_text(second, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
@@ -189,20 +189,38 @@ static struct cluster *empty_one_of_two(int replicas)
 
 Test(console_interrupted, the_weight_of_an_emptied_node_does_not_apply_to_its_new_shard)
 {
-    struct cluster *cluster = empty_one_of_two(0);
+    struct cluster *cluster = empty_one_of_two();
     int port = node_port(cluster->nodes[2]);
     cr_expect_eq(slotctl("-p %d resume", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("it can't be undone"), "%s", slotctl_output);
+    wait_until(20000, node_in_sync(cluster->nodes[0], cluster->nodes[2]));
+    node_expect(cluster->nodes[0], "OK", "CLUSTER FAILOVER");
+    wait_until(30000, node_in_sync(cluster->nodes[2], cluster->nodes[0]));
     cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has become a replica"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("is in another shard now"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
-    wait_until(20000, cluster_owner_of_slot(cluster, SLOT_COUNT / 2) == cluster->nodes[2]);
+    cr_expect_not(slotctl_printed("is not empty"), "%s", slotctl_output);
+    wait_until(20000, cluster_owner_of_slot(cluster, SLOT_COUNT / 2) == cluster->nodes[0]);
+}
+
+Test(console_interrupted, resume_warns_if_a_node_with_weight_0_keeps_new_slots, VARIANT_TEST)
+{
+    struct cluster *cluster = empty_one_of_two();
+    int port = node_port(cluster->nodes[2]), second = node_port(cluster->nodes[1]);
+    cr_assert_eq(slotctl("-p %d --yes fix slots-open", port), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 12000", port, second), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("%d is not empty", second)), "%s", slotctl_output);
 }
 
 Test(console_interrupted, weight_0_applies_to_a_replica_that_has_taken_over, VARIANT_TEST)
 {
-    struct cluster *cluster = empty_one_of_two(1);
-    struct node *old = cluster->nodes[1], *successor = cluster_replica_of(cluster, old);
+    struct cluster *cluster = empty_one_of_two();
+    struct node *old = cluster->nodes[1], *successor = cluster_add_node(cluster, NULL);
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", node_port(old), node_address(successor),
+                     node_port(old)),
+        0, "%s", slotctl_output);
     node_expect(successor, "OK", "CLUSTER FAILOVER");
     wait_until(30000, node_has_role(old, "slave"));
     cr_expect_eq(
