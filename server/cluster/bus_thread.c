@@ -646,8 +646,13 @@ static size_t bus_thread_count_all_keys(void *context)
     return count;
 }
 
+static bool bus_thread_can_save(void *context)
+{
+    return nodes_conf_is_writable(bus_thread.conf);
+}
+
 static const struct cluster_host host = { NULL, bus_thread_random, bus_thread_replication,
-    bus_thread_count_keys, bus_thread_count_all_keys };
+    bus_thread_count_keys, bus_thread_count_all_keys, bus_thread_can_save };
 
 /* ---- Start and end ---- */
 

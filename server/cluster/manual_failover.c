@@ -79,9 +79,12 @@ void manual_failover_invited(
 {
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
-        cluster->manual_failover.deadline != 0 || !replication.has_data ||
-        (disk_failed && (!replication.link_up || replication.disk_failed_ms > 0)))
+        cluster->manual_failover.deadline != 0 || !replication.has_data)
         return;
+    if (disk_failed && (!replication.link_up || replication.disk_failed_ms > 0))
+        return;
+    if (!cluster->host.can_save(cluster->host.context))
+        return; /* this node would exit when it saves the epoch of the election */
     cluster_log(cluster, LOG_NOTICE, "The primary %s and asks this node to take over",
         disk_failed ? "can't write to its disk" : "is shutting down");
     manual_failover_begin(cluster, false);

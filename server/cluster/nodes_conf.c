@@ -323,6 +323,17 @@ bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, stru
     return true;
 }
 
+bool nodes_conf_is_writable(const struct nodes_conf *conf)
+{
+    int fd = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
+    bool writable = (fd >= 0 && fsync(fd) == 0) || errno == ENOSPC || errno == EDQUOT;
+    if (fd >= 0) {
+        unlink(conf->temporary);
+        close(fd);
+    }
+    return writable;
+}
+
 void nodes_conf_close(struct nodes_conf *conf)
 {
     if (conf == NULL)

@@ -4,7 +4,9 @@
  * The disk reports errors: the append-only file can't be written, or a save has failed
  * (stop-writes-on-bgsave-error). The node still serves reads and votes, so it invites its replicas
  * in turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
- * declines if its own disk is no better. Redis and Valkey ignore the invitation.
+ * declines if its own disk is no better. Redis and Valkey ignore the invitation. If the disk is not
+ * just full, and nodes.conf can't be saved either, the election makes this node exit. It then
+ * invites a replica only if the other primaries can elect it.
  *
  * The disk hangs, and may block the threads that serve clients and replicas. The node stops sending
  * messages on the bus, as a redis-server does in this case, and so counts as failed after another
@@ -61,7 +63,8 @@ static void withdrawal_invite(struct cluster *cluster)
     withdrawal->invite_at = cluster->now + INVITE_MS;
     for (size_t i = 0; i < cluster->nodes.count; i++)
         count += manual_failover_may_invite(cluster, cluster->nodes.items[i]);
-    if (count == 0)
+    if (count == 0 ||
+        (!withdrawal_can_be_replaced(cluster) && !cluster->host.can_save(cluster->host.context)))
         return;
     if (withdrawal->invited == 0)
         cluster_log(cluster, LOG_WARNING,

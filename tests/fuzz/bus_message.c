@@ -31,6 +31,11 @@ static size_t count_keys(void *context, unsigned slot)
     return slot % 2;
 }
 
+static bool can_save(void *context)
+{
+    return true;
+}
+
 static size_t count_all_keys(void *context)
 {
     (void)context;
@@ -99,7 +104,8 @@ static struct cluster *create(bool as_replica, uint64_t *random)
         .require_full_coverage = true,
         .allow_replica_migration = true,
         .listen = { .port = 21502, .bus_port = 31502 } };
-    struct cluster_host host = { random, make_random, get_replication, count_keys, count_all_keys };
+    struct cluster_host host = { random, make_random, get_replication, count_keys, count_all_keys,
+        can_save };
     struct buffer text = { 0 };
     struct topology saved;
     buffer_append_text(&text, members);

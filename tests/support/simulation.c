@@ -502,13 +502,15 @@ static void sim_step_replication(struct sim *sim)
 static struct cluster_replication sim_replication_state(void *context)
 {
     const struct sim_node *node = context;
+    bool refuses =
+        node->disk == SIM_DISK_FULL || (node->disk == SIM_DISK_READ_ONLY && !node->follows);
     return (struct cluster_replication){
         .offset = node->has_data || !node->follows ? node->offset : 0,
         .has_data = node->has_data,
         .primary_lost_data = node->primary_lost_data,
         .link_up = node->heard != 0 && node->sync_since != 0,
         .age = node->heard != 0 ? node->sim->now - node->heard : -1,
-        .disk_failed_ms = node->disk == SIM_DISK_FULL ? node->sim->now - node->disk_since : 0,
+        .disk_failed_ms = refuses ? node->sim->now - node->disk_since : 0,
         .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
         .behind = node->behind,
         .replicas = UINT_MAX, /* PSYNC is not simulated */
@@ -526,6 +528,11 @@ static size_t sim_count_keys(void *context, unsigned slot)
 {
     const struct sim_node *node = context;
     return slot_set_has(&node->keys, slot);
+}
+
+static bool sim_can_save(void *context)
+{
+    return ((const struct sim_node *)context)->disk != SIM_DISK_READ_ONLY;
 }
 
 static size_t sim_count_all_keys(void *context)
@@ -678,7 +685,7 @@ static void sim_launch(struct sim *sim, unsigned index)
         .listen = { .port = SIM_PORT, .bus_port = SIM_BUS_PORT },
     };
     struct cluster_host host = { node, sim_random_bytes, sim_replication_state, sim_count_keys,
-        sim_count_all_keys };
+        sim_count_all_keys, sim_can_save };
     struct topology saved;
     struct error error = { "" };
     bool is_new = node->saved.len == 0;

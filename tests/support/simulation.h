@@ -123,8 +123,14 @@ void sim_heal(struct sim *sim);                   /* ends all cuts */
 void sim_reset_connections(struct sim *sim, unsigned node);
 /* The node's address refuses connections although the process runs, as a firewall may do. */
 void sim_refuse(struct sim *sim, unsigned node, bool refuse);
-/* Whether the node's append-only file takes writes. */
-enum sim_disk { SIM_DISK_WORKS, SIM_DISK_FULL, SIM_DISK_HANGS, SIM_DISK_STATES };
+/* Whether the node's append-only file takes writes. A replica doesn't notice by itself that its disk is read-only. */
+enum sim_disk {
+    SIM_DISK_WORKS,
+    SIM_DISK_FULL,
+    SIM_DISK_HANGS,
+    SIM_DISK_READ_ONLY,
+    SIM_DISK_STATES
+};
 void sim_set_disk(struct sim *sim, unsigned node, enum sim_disk disk);
 /* The node, a replica, has received writes that it has not applied yet. */
 void sim_hold_back(struct sim *sim, unsigned node, bool behind);

@@ -123,3 +123,16 @@ Test(withdrawal, only_a_replica_whose_disk_works_takes_over)
         sim_free(sim);
     }
 }
+
+/* A node that can't save nodes.conf would exit in the election. */
+Test(withdrawal, no_election_depends_on_a_read_only_disk)
+{
+    for (unsigned primaries = 2; primaries <= 3; primaries++) {
+        struct sim *sim = sim_create_formed(2 * primaries, primaries, 8);
+        sim_set_disk(sim, 0, SIM_DISK_READ_ONLY);
+        sim_set_disk(sim, 3, SIM_DISK_READ_ONLY); /* with three primaries, its replica */
+        expect_no_outage(sim, 1);
+        cr_expect(sim_owns_slots(sim, 0));
+        sim_free(sim);
+    }
+}
