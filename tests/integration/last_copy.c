@@ -891,7 +891,7 @@ static void learn_the_shard_late(const char *config, const char *pattern)
     node_resume(primary);
     wait_until(20000,
         node_in_sync(replica, primary) && node_info_is(replica, "aof_rewrite_in_progress", "0"));
-    node_expect(replica, "OK", "SAVE");
+    wait_until(20000, strcmp(node_text(replica, "SAVE"), "OK") == 0); /* one may be running */
     cr_assert_neq(shell_run(5000, NULL, "%s", names), 0);
     node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
     wait_until(20000, shell_run(5000, NULL, "%s", names) == 0);
