@@ -198,16 +198,19 @@ static int rolling_check_failover(struct cli *cli, const struct cli_node *node)
 }
 
 /* A restart clears the error, so the node would be promoted although its disk is still full. It
- * might also be unable to receive its data again. */
+ * might also be unable to receive its data again. Redis and Valkey can exit because of the restart
+ * of any other node, see step_disk.c. */
 static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
 {
-    for (int i = 0; i < (int)cli->model->node_count; i++)
-        if (model_node_has_disk_error(cli->model->nodes[i]) &&
-            rolling_includes(nodes, &cli->model->nodes[i]->id))
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        if (model_node_has_disk_error(node) &&
+            (rolling_includes(nodes, &node->id) || !model_node_is_slotd(node)))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s can't save its data, so a restart could lose its copy of the keys: repair that "
+                "%s can't save its data, so restarts could lose its copy of the keys: repair that "
                 "first; slotctl check shows how",
                 finding_node_name(cli->model, i).text);
+    }
     return CLI_DONE;
 }
 

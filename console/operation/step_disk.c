@@ -1,10 +1,11 @@
 /* Redis and Valkey exit if they can't save nodes.conf, which they do whenever any node joins,
  * leaves, changes its role or receives a slot. On a full disk, that loses all keys that the node
- * has not saved. So before such an operation, each primary that reports a disk error and has no
- * healthy replica is asked to save that file, with CLUSTER SAVECONFIG, whose failure is harmless. */
+ * has not saved. So before such an operation, each node that reports a disk error and that the
+ * cluster needs is asked to save that file, with CLUSTER SAVECONFIG, whose failure is harmless. */
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/operation/step.h"
 
 static bool step_disk_changes_cluster(const struct plan *plan)
@@ -23,20 +24,54 @@ static bool step_disk_changes_cluster(const struct plan *plan)
     return false;
 }
 
-static bool step_disk_is_at_risk(const struct model *model, const struct model_node *node)
+/* The replica that could take over from this primary; MODEL_NOBODY: there is none. */
+static int step_disk_find_successor(const struct model *model, const struct model_node *primary)
 {
-    if (!finding_has_figures(node) || node->replica || node->figures.keys <= 0 ||
-        model_node_is_slotd(node) || !model_node_has_disk_error(node))
+    int replica = model_best_replica(model, primary);
+    return replica != MODEL_NOBODY && model->nodes[replica]->figures.link_up &&
+                   !model_node_has_disk_error(model->nodes[replica])
+               ? replica
+               : MODEL_NOBODY;
+}
+
+/* Whether an election succeeds even if the primaries with disk errors exit instead of voting. */
+static bool step_disk_has_votes(const struct model *model)
+{
+    unsigned primaries = 0, voters = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        primaries += node->slot_count > 0;
+        voters += node->slot_count > 0 && !model_node_is_lost(node) &&
+                  (model_node_is_slotd(node) || !model_node_has_disk_error(node));
+    }
+    return voters > primaries / 2;
+}
+
+/* A replica may exit while its primary has the keys, and a primary if a replica has them and the
+ * plan is a failover that can succeed, because that may be urgent. */
+static bool step_disk_is_at_risk(
+    const struct model *model, const struct plan *plan, const struct model_node *node)
+{
+    if (!finding_has_figures(node) || node->figures.keys <= 0 || model_node_is_slotd(node) ||
+        !model_node_has_disk_error(node))
         return false;
-    int replica = model_best_replica(model, node);
-    return replica == MODEL_NOBODY || !model->nodes[replica]->figures.link_up ||
-           model_node_has_disk_error(model->nodes[replica]);
+    const struct plan_step *first = &plan->steps[0];
+    bool fails_over = first->kind == PLAN_FAILOVER_STEP;
+    if (!node->replica)
+        return !fails_over || step_disk_find_successor(model, node) == MODEL_NOBODY ||
+               (plan->mode != PLAN_FAILOVER_TAKEOVER && !step_disk_has_votes(model));
+    int primary = model_find_id(model, &node->primary);
+    return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
+           recovery_is_last_copy(model, model_find_id(model, &node->id)) ||
+           (fails_over && node_id_equal(&plan->nodes[first->node].id, &node->id));
 }
 
 static void step_disk_on_saved(void *context, struct client_answer *answer)
 {
     struct operation *operation = context;
+    const struct model *model = operation->options.model;
     const struct address *address = client_node_address(operation->disk.node);
+    int node = model_find_address(model, address);
     char name[ADDRESS_TEXT_MAX];
     if (!reply_is_error(answer->reply) || strstr(answer->error, "saving") == NULL) {
         step_later(operation, 0, step_disk_check);
@@ -44,11 +79,14 @@ static void step_disk_on_saved(void *context, struct client_answer *answer)
     }
     address_format(name, address);
     step_write_resume(operation, 0);
+    bool has_successor = node != MODEL_NOBODY && !model->nodes[node]->replica &&
+                         step_disk_has_votes(model) &&
+                         step_disk_find_successor(model, model->nodes[node]) != MODEL_NOBODY;
     step_end(operation, OPERATION_FAILED,
-        "%s can't write its nodes.conf, so any change to the cluster would make it exit and lose "
-        "the keys that it hasn't saved. Free some space on its disk first. If that is impossible, "
-        "save its keys with redis-cli -h %s -p %u --rdb FILE, and stop it",
-        name, address->ip, address->port);
+        "%s can't write its nodes.conf, so any change to the cluster can make it exit and lose the "
+        "keys that it hasn't saved. First free some space on its disk; a megabyte is enough%s%s",
+        name, has_successor ? ". Or let its replica take over: slotctl failover " : "",
+        has_successor ? name : "");
 }
 
 void step_disk_check(struct operation *operation)
@@ -59,7 +97,7 @@ void step_disk_check(struct operation *operation)
     operation->disk.node = NULL;
     while (changes && operation->disk.next < model->node_count) {
         const struct model_node *node = model->nodes[operation->disk.next++];
-        if (!step_disk_is_at_risk(model, node))
+        if (!step_disk_is_at_risk(model, &operation->plan, node))
             continue;
         operation->disk.node = client_node_new(operation->client, &node->address);
         client_node_send_words(operation->disk.node, operation->options.request_ms,

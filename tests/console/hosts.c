@@ -219,5 +219,12 @@ Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
     cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
     cr_expect_eq(slotctl("%s", add), 0, "%s", slotctl_output);
+    small_disk_fill(disk);
+    for (int i = 0; i < 2; i++) { /* the failover needs the vote of the primary */
+        cr_expect_eq(slotctl("-p %d --yes %s %d", node_port(full), i == 0 ? "remove" : "failover",
+                         node_port(spare)),
+            1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    }
     node_expect(spare, "1", "DBSIZE");
 }
