@@ -144,6 +144,8 @@ void aof_differences_write_end(struct aof *aof)
     if (!atomic_load(&aof->has_positions) || fstat(aof->writer.fd, &status) != 0)
         return;
     aof_differences_write(aof, BYTES(AOF_END_LINE), 0);
+    /* Otherwise a power loss can leave zero bytes in place of the line, which prevent a start. */
+    fdatasync(aof->writer.fd);
     /* The time of the last write says how recent the data is (persistence/data_set.h). */
     futimens(aof->writer.fd, (struct timespec[]){ status.st_atim, status.st_mtim });
 }
