@@ -72,7 +72,9 @@ const char *aof_damage_find(struct bytes tail)
     const char *end = tail.data + tail.len, *at = tail.data;
     bool converted;
     if (tail.len > 0 && tail.data[0] == '#') /* an annotation */
-        return memchr(tail.data, '\0', tail.len) ? "found zero bytes instead of a command" : NULL;
+        return memchr(tail.data, '\0', tail.len)       ? "found zero bytes instead of a command"
+               : memchr(tail.data, '\r', tail.len - 1) ? "a line ends with CR instead of CRLF"
+                                                       : NULL;
     if (aof_damage_begins_command(at, end, &converted) && converted)
         return "the line endings were converted from CRLF to LF, perhaps by an editor or by git";
     while ((at = memmem(at, (size_t)(end - at), "\n*", 2)) != NULL)

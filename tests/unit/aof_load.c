@@ -77,6 +77,13 @@ Test(aof_load, nothing_is_cut_off_without_aof_load_truncated)
     test_aof_free(&test);
 }
 
+Test(aof_load, a_file_whose_lines_end_with_cr_is_not_taken_for_one_annotation)
+{
+    struct test_aof_content loaded =
+        load_increment(scratch_folder(), BYTES("#TS:1\r*1\r$4\rPING\r"));
+    cr_expect(!loaded.ok && loaded.result.truncated == 0);
+}
+
 /* Damages each byte of all commands but the last. Either the error names the offset, or a number or
  * an annotation has changed and everything is loaded. Nothing is cut off. */
 Test(aof_load, damage_before_the_end_is_never_cut_off)
