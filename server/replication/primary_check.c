@@ -6,6 +6,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
+#include "server/persistence/rdb_save.h"
 #include "server/replication/primary_link_status.h"
 #include "server/request/condition.h"
 #include "server/sys/clock.h"
@@ -177,9 +178,12 @@ struct lost_data_question primary_check_make_question(struct primary_link *link,
     primary_check_note_unseen(link);
     *history = journal_history(journal);
     *loaded = data_set_aof_stream();
+    /* The offset doesn't advance while the append-only file is off and there are no replicas. */
+    bool is_as_loaded = journal_offset(journal) == data_set_aof_offset() &&
+                        rdb_save_figures().changes_since_load == 0;
     return (struct lost_data_question){ .have = have,
         .history = history,
-        .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded->id : "",
+        .loaded_id = is_as_loaded ? loaded->id : "",
         .written_offset = link->stream.applier.written_offset,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_check_current_ms(link),

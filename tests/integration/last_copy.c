@@ -733,6 +733,23 @@ Test(last_copy, former_primary_saves_its_writes_although_it_restarts_as_a_replic
     cr_expect_eq(count_copies(former), 1, "%s", node_log(former));
 }
 
+Test(last_copy, former_primary_saves_writes_that_it_has_accepted_without_its_file, CASE_TEST)
+{
+    static const char config[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
+    struct node *former = node_start(config), *successor = node_start_replica(former, "");
+    wait_until(20000, node_in_sync(successor, former));
+    node_expect(former, "OK", "SET key old");
+    wait_until(20000, node_in_sync(successor, former));
+    node_kill(former);
+    node_expect(successor, "OK", "REPLICAOF NO ONE");
+    node_restart(former);
+    node_expect(former, "OK", "CONFIG SET appendonly no");
+    node_expect(former, "OK", "SET key new");
+    node_expect(former, "OK", "REPLICAOF 127.0.0.1 %d", node_port(successor));
+    wait_until(20000, node_in_sync(former, successor));
+    cr_expect_eq(count_copies(former), 1, "%s", node_log(former));
+}
+
 /* Key counts show nothing: only the replication history does. */
 Test(last_copy, keys_are_saved_unless_the_new_primary_has_their_history)
 {
