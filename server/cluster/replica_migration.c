@@ -21,6 +21,20 @@ static bool replica_migration_is_orphan(const struct cluster_node *node, unsigne
            good_replicas == 0;
 }
 
+/* The wait begins anew while this replica is not in sync, and when the recorded offset is too old to
+ * show that another replica keeps up. */
+static void replica_migration_note_orphan(struct cluster *cluster, struct cluster_node *orphan)
+{
+    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
+    if (!replication.link_up) {
+        orphan->orphaned_time = 0;
+    } else if (orphan->orphaned_time == 0 ||
+               cluster->now - orphan->orphaned_time > 2 * DELAY + cluster->config.node_timeout) {
+        orphan->orphaned_time = cluster->now;
+        orphan->orphaned_offset = replication.offset;
+    }
+}
+
 /* Updates the time at which each primary became an orphan. Returns the first orphan or NULL; *most:
  * the highest number of good replicas that a primary has. */
 static struct cluster_node *replica_migration_find_orphan(struct cluster *cluster, unsigned *most)
@@ -33,10 +47,7 @@ static struct cluster_node *replica_migration_find_orphan(struct cluster *cluste
         if (!node_is_primary(node) || !replica_migration_is_orphan(node, good)) {
             node->orphaned_time = 0;
         } else {
-            if (node->orphaned_time == 0) {
-                node->orphaned_time = cluster->now;
-                node->orphaned_offset = cluster->host.replication(cluster->host.context).offset;
-            }
+            replica_migration_note_orphan(cluster, node);
             if (orphan == NULL)
                 orphan = node;
         }
@@ -60,17 +71,18 @@ static const struct cluster_node *replica_migration_choose_replica(
     return NULL;
 }
 
-/* Whether this replica is in sync, and another one has what this one had when the orphan
- * appeared. */
+/* Whether this replica is in sync, and another one has what this one had when the wait began. One
+ * that has never synchronized announces the offset 0. */
 static bool replica_migration_can_be_spared(
     const struct cluster *cluster, const struct cluster_node *orphan)
 {
     const struct cluster_node *myself = cluster->myself;
-    bool spared = false;
+    bool spared = false, has_keys = cluster->host.count_all_keys(cluster->host.context) > 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         spared |= node != myself && node->primary == myself->primary &&
-                  replica_migration_is_good(node) && node->offset >= orphan->orphaned_offset;
+                  replica_migration_is_good(node) && node->offset >= orphan->orphaned_offset &&
+                  (node->offset > 0 || !has_keys);
     }
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     return spared && replication.link_up && !replication.has_unique_data;

@@ -750,6 +750,29 @@ Test(last_copy, former_primary_saves_writes_that_it_has_accepted_without_its_fil
     cr_expect_eq(count_copies(former), 1, "%s", node_log(former));
 }
 
+/* The other shard has lost its replica before the first one here was attached. */
+Test(last_copy, the_only_synchronized_replica_does_not_migrate, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *added[3];
+    for (int i = 0; i < 3; i++)
+        cluster_meet_node(cluster, added[i] = cluster_add_node(cluster, NULL));
+    bool is_first = strcmp(node_id(added[0]), node_id(added[1])) < 0; /* the lowest ID migrates */
+    struct node *synced = added[!is_first], *empty = added[is_first];
+    cluster_fill(cluster, "k", KEYS);
+    const char *id = node_id(cluster->nodes[1]);
+    wait_until(20000, !strcmp(node_text(added[2], "CLUSTER REPLICATE %s", id), "OK"));
+    wait_until(20000, strstr(cluster_nodes_line(synced, added[2]), "slave") != NULL);
+    node_kill(added[2]);
+    wait_until(20000, strstr(cluster_nodes_line(synced, added[2]), "fail") != NULL);
+    id = node_id(primary);
+    wait_until(20000, !strcmp(node_text(synced, "CLUSTER REPLICATE %s", id), "OK"));
+    wait_until(20000, node_in_sync(synced, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    wait_until(20000, !strcmp(node_text(empty, "CLUSTER REPLICATE %s", id), "OK"));
+    assert_for(8000, node_info_number(synced, "master_port") == node_port(primary));
+}
+
 /* Key counts show nothing: only the replication history does. */
 Test(last_copy, keys_are_saved_unless_the_new_primary_has_their_history)
 {
