@@ -121,6 +121,14 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 
+bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other)
+{
+    if (!model_node_is_slotd(node))
+        return node->figures.version[0] != '\0' && model_node_is_slotd(other);
+    return strncmp(other->figures.version, "redis ", 6) == 0 &&
+           strverscmp(other->figures.version, "redis 8") >= 0;
+}
+
 bool model_node_keeps_unclaimed_slots(const struct model_node *node)
 {
     return strverscmp(node->figures.version, "redis 7.0.12") >= 0 &&

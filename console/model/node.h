@@ -330,6 +330,9 @@ bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
+/* Whether that also depends on the data: other servers can't read all that slotd sends, such as
+ * hash field expiration, and slotd can't read the vector sets of Redis 8. */
+bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show
  * whether a module is in use. */
 bool model_node_may_have_json(const struct model_node *node);

@@ -43,8 +43,8 @@ static bool spare_can_follow(
         return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
-    return model_node_reads(node, primary) && !capacity_loses_keys(node, primary) &&
-           present != MODEL_NOBODY &&
+    return model_node_reads(node, primary) && !model_node_reads_only_some(node, primary) &&
+           !capacity_loses_keys(node, primary) && present != MODEL_NOBODY &&
            spare_agree(model->nodes[present], primary, SETTING_PASSWORD) &&
            spare_has_login(model, node, primary);
 }

@@ -105,6 +105,8 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     for (size_t i = 0; i < model->node_count; i++)
         strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
     cr_expect_neq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+    strcpy(primary->figures.version, "slotd 1.0.0");
+    cr_expect_eq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
     strcpy(primary->figures.version, "valkey 9.1.0");
     cr_expect_eq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
 
