@@ -290,6 +290,19 @@ static bool plan_repair_knows_replicas(const struct repair *repair)
     return true;
 }
 
+/* The keys that lost primaries were last seen with, if all their slots were among these. */
+static int64_t plan_repair_count_last_seen(const struct model *model, const struct slot_set *slots)
+{
+    int64_t keys = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (model_node_is_lost(node) && node->slot_count > 0 &&
+            node->last_seen.slots == node->slot_count && slot_set_is_subset(&node->slots, slots))
+            keys += node->last_seen.keys;
+    }
+    return keys;
+}
+
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
  * slots and with what their last owner was seen with. If not, the keys may be on a running node
  * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
@@ -320,6 +333,8 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     int64_t expected = served > 0 ? others * slot_set_count(slots) / served : 0;
     int64_t seen = last_seen_count_forgotten(model, slots);
     expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
+    int64_t lost = plan_repair_count_last_seen(model, slots); /* it may be long ago */
+    expected = lost > expected ? lost : expected;
     if (found * SHARE >= expected)
         return true;
     struct format most, few;

@@ -340,12 +340,16 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST
     struct node *primary = cluster->nodes[0];
     const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
     cluster_fill(cluster, "k", KEYS);
+    cluster_fill(cluster, "{06S}", KEYS / 2); /* more than the other shards suggest */
     const char *keys = scratch_printf("%lld keys", (long long)node_integer(primary, "DBSIZE"));
     slotctl("%s check", options);
     node_kill(primary);
     cr_expect(wait_for(20000, slotctl_finds(options, "last-seen", "note",
                                   scratch_printf("had %s, and saved nothing", keys))),
         "%s", slotctl_output);
+    wait_until(20000, slotctl("%s -n fix slots-not-served --accept-loss all", options) >= 0 &&
+                          slotctl_printed("in these slots are lost"));
+    cr_expect(slotctl_printed(scratch_printf("about %s in these", keys)), "%s", slotctl_output);
     node_restart(primary);
     cluster_wait_ok(cluster, 60000);
     for (int run = 0; run < 2; run++)
