@@ -15,6 +15,12 @@ enum {
 };
 
 /* The node has no room for slotctl's connection either, so its figures aren't known. */
+static void findings_mark_rejecting(struct finding *finding)
+{
+    finding->severity = FINDING_PROBLEM;
+    finding->clients = "new connections are refused";
+}
+
 static void findings_add_full(
     const struct finding_row *row, const struct model *model, struct findings *findings, int node)
 {
@@ -23,7 +29,7 @@ static void findings_add_full(
     finding_advise(finding, "close some client connections: while the node is full, maxclients "
                             "can't be raised remotely");
     recovery_advise_backup_first(finding, model, node);
-    finding->severity = FINDING_PROBLEM;
+    findings_mark_rejecting(finding);
 }
 
 static void findings_find_many_clients(
@@ -52,7 +58,7 @@ static void findings_find_many_clients(
             finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         }
         if (rejected > 0)
-            finding->severity = FINDING_PROBLEM;
+            findings_mark_rejecting(finding);
     }
 }
 
