@@ -27,6 +27,7 @@ static const char *const setting_names[] = {
     [SETTING_ENDPOINT_TYPE] = "cluster-preferred-endpoint-type",
     [SETTING_DATABASES] = "cluster-databases",
     [SETTING_VALIDITY_FACTOR] = "cluster-replica-validity-factor",
+    [SETTING_REPLICA_MIGRATION] = "cluster-allow-replica-migration",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",
     [SETTING_PRIMARY_USER] = "masteruser",

@@ -22,6 +22,7 @@ enum setting {
     SETTING_ENDPOINT_TYPE,
     SETTING_DATABASES,
     SETTING_VALIDITY_FACTOR,
+    SETTING_REPLICA_MIGRATION,
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */
     SETTING_PRIMARY_PASSWORD, /* that it sends to its primary */

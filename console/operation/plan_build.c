@@ -461,13 +461,60 @@ void plan_update_figures(struct plan *plan, const struct model *model)
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
 }
 
+/* Whether a move can make node `n` a replica of its target: its shard loses its last slot, or it is
+ * one of several replicas, and the target is a new primary without any. */
+static bool plan_build_may_follow(
+    const struct plan *plan, const struct model *model, const struct plan_build_move *move, int n)
+{
+    int primary = plan_primary_of(model, n), replicas[MODEL_REPLICAS_MAX];
+    const struct model_node *target = model->nodes[move->to];
+    if (primary == move->from && plan->nodes[move->step->peer].slots_after == 0)
+        return true;
+    return model->nodes[n]->replica && target->slot_count == 0 &&
+           model_best_replica(model, target) == MODEL_NOBODY &&
+           model_shard_replicas(model, model->nodes[n]->shard, replicas) > 1;
+}
+
+/* A replica of Redis or Valkey that can't read the data of its new primary can still be elected,
+ * without any of its keys. */
+static bool plan_build_check_followers(struct plan *plan, const struct model *model,
+    const struct plan_build_move *move, struct error *error)
+{
+    static const char risk[] = "could then be elected without any keys",
+                      advice[] = "slotctl config set cluster-allow-replica-migration no --rewrite";
+    int to = move->to;
+    const struct model_node *target = model->nodes[to];
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (model_node_is_slotd(node) || !plan_build_may_follow(plan, model, move, n) ||
+            model_node_lacks_json(node, target) ||
+            strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0)
+            continue;
+        bool reads = model_node_reads(node, target);
+        if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION])
+            return error_set(error,
+                "%s (%s) could become a replica of %s (%s) by itself. It "
+                "may be unable to read that data, and %s. First run %s",
+                finding_node_name(model, n).text, node->figures.version,
+                finding_node_name(model, to).text, target->figures.version, risk, advice);
+        if ((!reads || model_node_reads_only_some(node, target)) &&
+            strstr(plan->notes, risk) == NULL)
+            plan_note(plan,
+                "warning: %s may become a replica of %s. It can't read all kinds of its data, and "
+                "%s. To prevent that, first run %s",
+                finding_node_name(model, n).text, finding_node_name(model, to).text, risk, advice);
+    }
+    return true;
+}
+
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
-        if (!guard_permits(model, &request, error)) {
+        if (!guard_permits(model, &request, error) ||
+            (!move.step->resumed && !plan_build_check_followers(plan, model, &move, error))) {
             plan_free(plan);
             return false;
         }

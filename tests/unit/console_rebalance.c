@@ -101,6 +101,41 @@ Test(console_rebalance, weight_0_empties_a_node)
     expect_plan_command(&plan, "rebalance --weight %s=0", fake_cluster_id(0));
 }
 
+Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it_cannot_read)
+{
+    new_cluster("0-5460", "10923-16383");
+    for (size_t i = 0; i < model->node_count; i++) {
+        strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
+        setting_keep(
+            &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("yes"));
+    }
+    char *version = model->nodes[fake_cluster_find(model, 7002)]->figures.version;
+    strcpy(version, "slotd 1.0.0");
+    cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "elected without any keys");
+    strcpy(version, "valkey 9.1.0");
+    expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "elected without any keys");
+    cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    for (size_t i = 0; i < model->node_count; i++)
+        setting_keep(
+            &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("no"));
+    cr_expect(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+}
+
+/* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
+Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_cannot_read)
+{
+    new_cluster("0-5460 10923-16383", "");
+    for (size_t i = 0; i < model->node_count; i++) {
+        strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
+        setting_keep(
+            &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("yes"));
+    }
+    cr_expect(rebalance(NULL, NULL, NULL), "%s", error.text);
+    strcpy(model->nodes[fake_cluster_find(model, 7003)]->figures.version, "valkey 9.1.0");
+    expect_plan_refused(rebalance(NULL, NULL, NULL), &error, "elected without any keys");
+}
+
 Test(console_rebalance, weights_give_larger_and_smaller_shares)
 {
     new_cluster("0-5460", "10923-16383");
