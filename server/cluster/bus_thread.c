@@ -105,6 +105,12 @@ static bool bus_thread_lead(void)
     return !bus_thread.follows && !bus_thread.must_empty;
 }
 
+/* Whether a script delays following a primary of another shard. */
+static bool bus_thread_is_changing_shard(void)
+{
+    return bus_thread.must_follow && bus_thread.primary_data == PRIMARY_DATA_OTHER;
+}
+
 static void bus_thread_try_to_follow(void)
 {
     bus_thread.must_follow = !bus_thread.hooks->follow(
@@ -276,7 +282,8 @@ static void bus_thread_follow(const struct cluster_effect *effect)
     bus_thread.follows = true;
     bus_thread.primary = effect->address;
     bus_thread.primary_id = effect->node;
-    bus_thread.primary_data = effect->data;
+    if (!bus_thread_is_changing_shard()) /* otherwise the keys are still the former shard's */
+        bus_thread.primary_data = effect->data;
     bus_thread_try_to_follow();
 }
 
@@ -597,6 +604,8 @@ static void bus_thread_random(void *context, void *out, size_t len)
 
 static struct cluster_replication bus_thread_replication(void *context)
 {
+    if (bus_thread_is_changing_shard())
+        return (struct cluster_replication){ .age = -1 };
     return bus_thread.hooks->replication();
 }
 

@@ -19,6 +19,8 @@ static const struct cluster_node *outgoing_slot_owner(const struct cluster *clus
  * (vote.c). */
 static uint64_t outgoing_get_offset(const struct cluster *cluster)
 {
+    if (node_is_replica(cluster->myself) && cluster->role.data == PRIMARY_DATA_OTHER)
+        return 0; /* the host hasn't been told of the new primary yet */
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     bool is_first = node_is_replica(cluster->myself) && replication.has_data;
     return replication.offset == 0 && is_first ? 1 : replication.offset;

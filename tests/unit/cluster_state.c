@@ -941,6 +941,21 @@ static void move_to_shard_and_take_over(struct sim *sim, unsigned node, unsigned
     take_over(sim, node);
 }
 
+/* Other replicas would take it for a copy of their shard. */
+Test(cluster_state, a_replica_does_not_announce_the_offset_of_its_former_shard)
+{
+    struct sim *sim = sim_create_formed(6, 3, 16);
+    struct bytes id = bytes_of(cluster_my_id(sim_cluster(sim, 0))->text);
+    sim_run(sim, 2 * SIM_TIMEOUT);
+    cr_assert_gt(sim_node_seen_by(sim, 3, 4)->offset, 0);
+    cr_assert(cluster_replicate(sim_cluster(sim, 4), id, sim_now(sim), NULL));
+    sim_apply_effects(sim, 4);
+    while (sim_node_seen_by(sim, 3, 4)->primary != sim_node_seen_by(sim, 3, 0))
+        sim_run(sim, 1);
+    cr_expect_eq(sim_node_seen_by(sim, 3, 4)->offset, 0);
+    sim_free(sim);
+}
+
 static bool has_data(struct sim *sim, unsigned node)
 {
     const struct cluster_host *host = &sim_cluster(sim, node)->host;
