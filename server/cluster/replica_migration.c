@@ -15,6 +15,22 @@ static bool replica_migration_is_good(const struct cluster_node *node)
     return !node_has(node, NODE_FAIL | NODE_PFAIL);
 }
 
+static bool replica_migration_may_take_over(const struct cluster_node *node)
+{
+    return replica_migration_is_good(node) && !node_has(node, NODE_NO_FAILOVER);
+}
+
+/* Whether one replica could take over at an orphan, and another one at this primary. */
+static bool replica_migration_has_spare(
+    const struct cluster *cluster, const struct cluster_node *primary)
+{
+    unsigned count = 0;
+    for (size_t i = 0; primary->replica_count >= 2 && i < cluster->nodes.count; i++)
+        count += cluster->nodes.items[i]->primary == primary &&
+                 replica_migration_may_take_over(cluster->nodes.items[i]);
+    return count >= 2;
+}
+
 static bool replica_migration_is_orphan(const struct cluster_node *node, unsigned good_replicas)
 {
     return node_votes(node) && !node_is_failed(node) && node_has(node, NODE_MIGRATE_TO) &&
@@ -36,7 +52,7 @@ static void replica_migration_note_orphan(struct cluster *cluster, struct cluste
 }
 
 /* Updates the time at which each primary became an orphan. Returns the first orphan or NULL; *most:
- * the highest number of good replicas that a primary has. */
+ * the highest number of good replicas of a primary that can spare one. */
 static struct cluster_node *replica_migration_find_orphan(struct cluster *cluster, unsigned *most)
 {
     struct cluster_node *orphan = NULL;
@@ -51,7 +67,8 @@ static struct cluster_node *replica_migration_find_orphan(struct cluster *cluste
             if (orphan == NULL)
                 orphan = node;
         }
-        if (node_is_primary(node) && !node_is_failed(node) && good > *most)
+        if (node_is_primary(node) && !node_is_failed(node) && good > *most &&
+            replica_migration_has_spare(cluster, node))
             *most = good;
     }
     return orphan;
@@ -63,15 +80,16 @@ static const struct cluster_node *replica_migration_choose_replica(
 {
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (node->primary != NULL && replica_migration_is_good(node) &&
-            node_is_primary(node->primary) &&
-            nodes_count_good_replicas(&cluster->nodes, node->primary) == most)
+        if (node->primary != NULL && node_is_primary(node->primary) &&
+            nodes_count_good_replicas(&cluster->nodes, node->primary) == most &&
+            replica_migration_may_take_over(node) &&
+            replica_migration_has_spare(cluster, node->primary))
             return node;
     }
     return NULL;
 }
 
-/* Whether this replica is in sync, and another one has what this one had when the wait began. One
+/* Whether this replica is in sync, and another one that may take over has what this one had when the wait began. One
  * that has never synchronized announces the offset 0. */
 static bool replica_migration_can_be_spared(
     const struct cluster *cluster, const struct cluster_node *orphan)
@@ -81,8 +99,8 @@ static bool replica_migration_can_be_spared(
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         spared |= node != myself && node->primary == myself->primary &&
-                  replica_migration_is_good(node) && node->offset >= orphan->orphaned_offset &&
-                  (node->offset > 0 || !has_keys);
+                  replica_migration_may_take_over(node) &&
+                  node->offset >= orphan->orphaned_offset && (node->offset > 0 || !has_keys);
     }
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     return spared && replication.link_up && !replication.has_unique_data;

@@ -813,6 +813,61 @@ Test(cluster_state, a_primary_without_replicas_gets_one_of_another)
     sim_free(sim);
 }
 
+Test(cluster_state, the_only_replica_that_may_take_over_stays)
+{
+    struct sim *sim = sim_create_formed(7, 3, 16);
+    const char *third = cluster_my_id(sim_cluster(sim, 3))->text;
+    unsigned first = strcmp(third, cluster_my_id(sim_cluster(sim, 6))->text) < 0 ? 3 : 6;
+    struct cluster_config config = sim_cluster(sim, 9 - first)->config;
+    config.replica_no_failover = true;
+    cluster_configure(sim_cluster(sim, 9 - first), &config, sim_now(sim));
+    sim_apply_effects(sim, 9 - first);
+    sim_kill(sim, 4);
+    cr_expect_not(sim_run_until(sim, orphan_has_replica, &first, 30000));
+    sim_free(sim);
+}
+
+static bool orphan_has_any_replica(struct sim *sim, void *context)
+{
+    const struct cluster *cluster = sim_cluster(sim, 1);
+    return nodes_count_good_replicas(&cluster->nodes, cluster->myself) > 0;
+}
+
+/* Nodes 3 and 6 are replicas of node 0, and nodes 5 and 8 of node 2. */
+Test(cluster_state, another_shard_gives_a_replica_if_one_has_none_to_spare)
+{
+    static const unsigned replicas[] = { 3, 5, 6, 8 };
+    for (size_t i = 0; i < sizeof replicas / sizeof *replicas; i++) {
+        struct sim *sim = sim_create_formed(9, 3, 16);
+        struct cluster_config config = sim_cluster(sim, replicas[i])->config;
+        config.replica_no_failover = true;
+        cluster_configure(sim_cluster(sim, replicas[i]), &config, sim_now(sim));
+        sim_apply_effects(sim, replicas[i]);
+        sim_kill(sim, 4);
+        sim_kill(sim, 7);
+        sim_run(sim, 2 * SIM_TIMEOUT);
+        cr_expect(sim_run_until(sim, orphan_has_any_replica, NULL, 30000), "%u", replicas[i]);
+        sim_free(sim);
+    }
+}
+
+/* Node 0 has the replicas 3, 6 and 9, and node 2 has 5 and 8. */
+Test(cluster_state, a_shard_with_more_replicas_but_none_to_spare_blocks_no_migration)
+{
+    struct sim *sim = sim_create_formed(10, 3, 16);
+    for (unsigned i = 6; i <= 9; i += 3) {
+        struct cluster_config config = sim_cluster(sim, i)->config;
+        config.replica_no_failover = true;
+        cluster_configure(sim_cluster(sim, i), &config, sim_now(sim));
+        sim_apply_effects(sim, i);
+    }
+    sim_kill(sim, 4);
+    sim_kill(sim, 7);
+    sim_run(sim, 2 * SIM_TIMEOUT);
+    cr_expect(sim_run_until(sim, orphan_has_any_replica, NULL, 30000));
+    sim_free(sim);
+}
+
 Test(cluster_state, replicas_do_not_move_below_the_barrier_or_if_it_is_forbidden)
 {
     struct sim *sim = sim_create_formed(7, 3, 16);
