@@ -437,6 +437,22 @@ void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int
         plan_note(plan, "%s", note);
 }
 
+/* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */
+static void plan_build_note_older_target(
+    struct plan *plan, const struct model *model, int to, int from)
+{
+    static const char risk[] = "the move stops at the first key";
+    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
+    if (!model_node_reads(target, source) && !model_node_lacks_json(target, source) &&
+        strstr(plan->notes, risk) == NULL)
+        plan_note(plan,
+            "warning: %s (%s) may be unable to read any key of %s (%s). Then %s, and can be "
+            "neither finished nor undone until you restart the target yourself with a server that "
+            "can. Upgrade it first",
+            finding_node_name(model, to).text, target->figures.version,
+            finding_node_name(model, from).text, source->figures.version, risk);
+}
+
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -447,8 +463,10 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     plan_build_note_sample(plan, model);
     plan_note_memory(plan, model);
     plan_build_note_json(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         plan_note_unsaved(plan, model, move.to, move.from);
+        plan_build_note_older_target(plan, model, move.to, move.from);
+    }
 }
 
 void plan_update_figures(struct plan *plan, const struct model *model)

@@ -116,6 +116,8 @@ Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it
     strcpy(version, "valkey 9.1.0");
     expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "elected without any keys");
     cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    cr_assert(rebalance(NULL, "7002=0.5", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "may be unable to read any key of 7002");
     for (size_t i = 0; i < model->node_count; i++)
         setting_keep(
             &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("no"));
