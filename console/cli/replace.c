@@ -15,6 +15,7 @@
 #include "console/model/replica_json.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
+#include "console/operation/plan_failover.h"
 #include "console/operation/plan_remove.h"
 #include <stdio.h>
 
@@ -250,6 +251,11 @@ static int replace_check(struct replacement *replacement)
     int code =
         add_plan_nodes(replacement->cli, &replacement->address, 1, replacement->old.text, &plan);
     if (code == CLI_DONE) {
+        int old = model_find_id(cli->model, &replacement->old),
+            new_node = model_find_address(cli->model, &replacement->address);
+        if (old != MODEL_NOBODY && new_node != MODEL_NOBODY &&
+            cli->model->nodes[old]->slot_count > 0)
+            plan_failover_note_followers(&plan, cli->model, old, new_node, old);
         code = replace_check_data(replacement);
         if (code == CLI_DONE)
             cli_print(replacement->cli, "%s", plan.notes);

@@ -99,6 +99,19 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         plan_add_loss(plan, "Keys of other shards will be deleted.");
 }
 
+void plan_failover_note_followers(
+    struct plan *plan, const struct model *model, int primary, int successor, int leaving)
+{
+    for (int n = 0; n < (int)model->node_count; n++)
+        if (n != leaving && plan_primary_of(model, n) == primary &&
+            !model_node_reads(model->nodes[n], model->nodes[successor]))
+            plan_note(plan,
+                "%s is %s, and may be unable to read data from %s: in that case it can't work as a "
+                "replica, and could later be elected without keys, so upgrade or remove it soon",
+                finding_node_name(model, n).text, model->nodes[n]->figures.version,
+                model->nodes[successor]->figures.version);
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more, this one may evict keys or delete those of other shards, and an
  * election in another shard may lose keys. */
@@ -181,12 +194,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     struct finding_text lack = capacity_describe(model, replica, primary);
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);
-    if (!model_node_reads(model->nodes[primary], model->nodes[replica]))
-        plan_note(plan,
-            "%s is %s, and may be unable to read data from %s: in that case it can't work as a "
-            "replica until it is upgraded",
-            plan->nodes[from].name, model->nodes[primary]->figures.version,
-            model->nodes[replica]->figures.version);
+    plan_failover_note_followers(plan, model, primary, replica, MODEL_NOBODY);
     return true;
 }
 

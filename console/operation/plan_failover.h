@@ -14,4 +14,9 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, struct plan *plan, struct error *error);
 
+/* Adds a note for each node of the primary's shard that may be unable to replicate from its
+ * successor, except for `leaving`, which may be MODEL_NOBODY. All are indexes in the model. */
+void plan_failover_note_followers(
+    struct plan *plan, const struct model *model, int primary, int successor, int leaving);
+
 #endif

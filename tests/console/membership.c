@@ -390,3 +390,14 @@ Test(console_membership, plans_warn_of_a_node_that_saves_nothing, VARIANT_TEST)
         cr_expect(slotctl_printed("saves nothing to disk"), "%s", slotctl_output);
     }
 }
+
+Test(console_membership, replace_warns_of_older_replicas_before_it_asks, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 1, 1, "repl-diskless-sync-delay 0\n");
+    int port = cluster_first_port(cluster);
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct node *newer = node_start("cluster-enabled yes\n");
+    cr_expect_eq(slotctl("-p %d -n replace %d %s", port, port, node_address(newer)), 0, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("elected without keys"), "%s", slotctl_output);
+}

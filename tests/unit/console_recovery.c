@@ -744,6 +744,19 @@ Test(console_recovery, a_primary_does_not_hand_over_to_a_replica_with_a_full_dis
     }
 }
 
+Test(console_recovery, a_failover_names_all_nodes_that_cannot_follow_the_new_primary)
+{
+    struct plan plan;
+    struct error error;
+    int newer = fake_cluster_find(model, 7005);
+    for (size_t i = 0; i < model->node_count; i++)
+        strcpy(model->nodes[i]->figures.version, (int)i == newer ? "valkey 9.1.0" : "redis 7.0.15");
+    cr_assert(plan_failover(model, newer, PLAN_FAILOVER_PLAIN, &plan, &error), "%s", error.text);
+    cr_expect(strstr(plan.notes, "7001 is redis") && strstr(plan.notes, "7004 is redis"), "%s",
+        plan.notes);
+    plan_free(&plan);
+}
+
 Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
 {
     for (enum guard_action action = GUARD_DISCARD; action <= GUARD_OVERWRITE; action++) {
