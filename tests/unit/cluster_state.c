@@ -813,15 +813,20 @@ Test(cluster_state, a_primary_without_replicas_gets_one_of_another)
     sim_free(sim);
 }
 
+static void forbid_failover(struct sim *sim, unsigned node)
+{
+    struct cluster_config config = sim_cluster(sim, node)->config;
+    config.replica_no_failover = true;
+    cluster_configure(sim_cluster(sim, node), &config, sim_now(sim));
+    sim_apply_effects(sim, node);
+}
+
 Test(cluster_state, the_only_replica_that_may_take_over_stays)
 {
     struct sim *sim = sim_create_formed(7, 3, 16);
     const char *third = cluster_my_id(sim_cluster(sim, 3))->text;
     unsigned first = strcmp(third, cluster_my_id(sim_cluster(sim, 6))->text) < 0 ? 3 : 6;
-    struct cluster_config config = sim_cluster(sim, 9 - first)->config;
-    config.replica_no_failover = true;
-    cluster_configure(sim_cluster(sim, 9 - first), &config, sim_now(sim));
-    sim_apply_effects(sim, 9 - first);
+    forbid_failover(sim, 9 - first);
     sim_kill(sim, 4);
     cr_expect_not(sim_run_until(sim, orphan_has_replica, &first, 30000));
     sim_free(sim);
@@ -839,10 +844,7 @@ Test(cluster_state, another_shard_gives_a_replica_if_one_has_none_to_spare)
     static const unsigned replicas[] = { 3, 5, 6, 8 };
     for (size_t i = 0; i < sizeof replicas / sizeof *replicas; i++) {
         struct sim *sim = sim_create_formed(9, 3, 16);
-        struct cluster_config config = sim_cluster(sim, replicas[i])->config;
-        config.replica_no_failover = true;
-        cluster_configure(sim_cluster(sim, replicas[i]), &config, sim_now(sim));
-        sim_apply_effects(sim, replicas[i]);
+        forbid_failover(sim, replicas[i]);
         sim_kill(sim, 4);
         sim_kill(sim, 7);
         sim_run(sim, 2 * SIM_TIMEOUT);
@@ -855,12 +857,8 @@ Test(cluster_state, another_shard_gives_a_replica_if_one_has_none_to_spare)
 Test(cluster_state, a_shard_with_more_replicas_but_none_to_spare_blocks_no_migration)
 {
     struct sim *sim = sim_create_formed(10, 3, 16);
-    for (unsigned i = 6; i <= 9; i += 3) {
-        struct cluster_config config = sim_cluster(sim, i)->config;
-        config.replica_no_failover = true;
-        cluster_configure(sim_cluster(sim, i), &config, sim_now(sim));
-        sim_apply_effects(sim, i);
-    }
+    forbid_failover(sim, 6);
+    forbid_failover(sim, 9);
     sim_kill(sim, 4);
     sim_kill(sim, 7);
     sim_run(sim, 2 * SIM_TIMEOUT);

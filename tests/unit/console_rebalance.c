@@ -101,14 +101,20 @@ Test(console_rebalance, weight_0_empties_a_node)
     expect_plan_command(&plan, "rebalance --weight %s=0", fake_cluster_id(0));
 }
 
-Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it_cannot_read)
+/* All nodes run Redis 7.0, with replica migration enabled. */
+static void run_redis_7(void)
 {
-    new_cluster("0-5460", "10923-16383");
     for (size_t i = 0; i < model->node_count; i++) {
         strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
         setting_keep(
             &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("yes"));
     }
+}
+
+Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it_cannot_read)
+{
+    new_cluster("0-5460", "10923-16383");
+    run_redis_7();
     char *version = model->nodes[fake_cluster_find(model, 7002)]->figures.version;
     strcpy(version, "slotd 1.0.0");
     cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
@@ -128,11 +134,7 @@ Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it
 Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_cannot_read)
 {
     new_cluster("0-5460 10923-16383", "");
-    for (size_t i = 0; i < model->node_count; i++) {
-        strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
-        setting_keep(
-            &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("yes"));
-    }
+    run_redis_7();
     cr_expect(rebalance(NULL, NULL, NULL), "%s", error.text);
     strcpy(model->nodes[fake_cluster_find(model, 7003)]->figures.version, "valkey 9.1.0");
     expect_plan_refused(rebalance(NULL, NULL, NULL), &error, "elected without any keys");
