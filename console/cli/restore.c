@@ -281,8 +281,8 @@ static int restore_write(void *context)
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);
-    /* Functions come first: an application may call them as soon as it finds its keys. */
     bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
+    /* Functions come first: an application may call them as soon as it finds its keys. */
     if (cli_functions_load(restore->cli, &restore->functions, replaces, &keys, &refusal))
         cli_keys_write_all(&keys, restore_write_keys, restore);
     return restore_report(restore, &keys, &refusal);

@@ -143,7 +143,7 @@ static const char *resume_find_gone(const struct model *model, json_t *about, co
     return NULL;
 }
 
-/* Only the planned slots have moved. */
+/* resume moves only the slots of the original plan, not those that a node has received since. */
 static void resume_warn_of_refilled(struct cli *cli, const json_t *about)
 {
     const struct model *model = cli_model(cli);

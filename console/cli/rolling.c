@@ -207,8 +207,8 @@ static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
         if (model_node_has_disk_error(node) &&
             (rolling_includes(nodes, &node->id) || !model_node_is_slotd(node)))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s can't save its data, so restarts could lose its copy of the keys: repair that "
-                "first; slotctl check shows how",
+                "%s can't save its data, so a rolling restart could lose its copy of the keys. Fix "
+                "that first; slotctl check shows how",
                 finding_node_name(cli->model, i).text);
     }
     return CLI_DONE;

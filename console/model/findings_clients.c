@@ -14,13 +14,13 @@ enum {
     BUFFERS_PART = 5,         /* a fifth of all memory */
 };
 
-/* The node has no room for slotctl's connection either, so its figures aren't known. */
 static void findings_mark_rejecting(struct finding *finding)
 {
     finding->severity = FINDING_PROBLEM;
     finding->clients = "new connections are refused";
 }
 
+/* The node has no room for slotctl's connection either, so its figures aren't known. */
 static void findings_add_full(
     const struct finding_row *row, const struct model *model, struct findings *findings, int node)
 {

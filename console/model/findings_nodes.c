@@ -50,9 +50,8 @@ static void findings_advise_removal(
 
 static const char findings_restore_advice[] =
     "If keys are missing afterwards, slotctl restore FILE --missing restores them from an RDB "
-    "file, "
-    "and also brings back keys that clients have deleted since. To convert an append-only file, "
-    "start a standalone server with it, and run SAVE";
+    "file, and also brings back keys that clients have deleted since. To convert an append-only "
+    "file, start a standalone server with it, and run SAVE";
 
 /* A primary without slots has keys if it was receiving its first slot. While that slot is open,
  * clients are sent to its shard, so it is recovered like one with slots, except that no replica is

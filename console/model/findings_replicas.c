@@ -70,7 +70,7 @@ static void findings_find_no_replica(
 
 static const char findings_format_advice[] =
     "see its log for details; upgrade it, or replace it with another node. If the primary is "
-    "slotd, check its rdb-format: only replicas of Valkey 9 need the value valkey";
+    "slotd, check its rdb-format: use valkey only if the replica runs Valkey 9";
 
 /* What a replica or its primary says, and what it means. */
 static const struct {

@@ -501,7 +501,7 @@ static bool guard_check_hand_over(
     if (model_node_has_disk_error(node) && !model_node_has_disk_error(model->nodes[primary]))
         return error_set(error,
             "%s can't save its data, so as a primary it could refuse writes, or lose its keys in a "
-            "restart: repair that first; slotctl check shows how",
+            "restart. Fix that first; slotctl check shows how",
             name.text);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||

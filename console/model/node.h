@@ -330,8 +330,8 @@ bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
-/* Whether that also depends on the data: other servers can't read all that slotd sends, such as
- * hash field expiration, and slotd can't read the vector sets of Redis 8. */
+/* Whether the other node supports kinds of data that this one may be unable to read, such as hash
+ * field expiration on slotd, or the vector sets of Redis 8. */
 bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show
  * whether a module is in use. */
@@ -346,7 +346,7 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 /* Whether it is Redis after 8.0. In 8.6, the keys of slots that a node neither owns nor imports are
  * counted by INFO and DBSIZE, but no command lists them, and a restart deletes them. */
 bool model_node_may_hide_keys(const struct model_node *node);
-/* Whether its last save, or its last write to or rewrite of the append-only file has failed. */
+/* Whether its last RDB save, AOF write or AOF rewrite has failed. */
 bool model_node_has_disk_error(const struct model_node *node);
 /* Whether it is Valkey, which deletes the keys of slots that it neither owns nor imports: 8.1 in a
  * restart, and 9.1 also when it is promoted. */

@@ -446,9 +446,9 @@ static void plan_build_note_older_target(
     if (!model_node_reads(target, source) && !model_node_lacks_json(target, source) &&
         strstr(plan->notes, risk) == NULL)
         plan_note(plan,
-            "warning: %s (%s) may be unable to read any key of %s (%s). Then %s, and can be "
-            "neither finished nor undone until you restart the target yourself with a server that "
-            "can. Upgrade it first",
+            "warning: %s (%s) may be unable to read any key of %s (%s). In that case, %s, and you "
+            "can't finish or undo it until you restart the target manually with a compatible "
+            "server. Upgrade the target first",
             finding_node_name(model, to).text, target->figures.version,
             finding_node_name(model, from).text, source->figures.version, risk);
 }
@@ -511,15 +511,15 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
         bool reads = model_node_reads(node, target);
         if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION])
             return error_set(error,
-                "%s (%s) could become a replica of %s (%s) by itself. It "
-                "may be unable to read that data, and %s. First run %s",
+                "%s (%s) could automatically become a replica of %s (%s). It may be unable to read "
+                "that node's data, and %s. First run %s",
                 finding_node_name(model, n).text, node->figures.version,
                 finding_node_name(model, to).text, target->figures.version, risk, advice);
         if ((!reads || model_node_reads_only_some(node, target)) &&
             strstr(plan->notes, risk) == NULL)
             plan_note(plan,
-                "warning: %s may become a replica of %s. It can't read all kinds of its data, and "
-                "%s. To prevent that, first run %s",
+                "warning: %s may become a replica of %s. It may be unable to read some of that "
+                "node's data, and %s. To prevent that, first run %s",
                 finding_node_name(model, n).text, finding_node_name(model, to).text, risk, advice);
     }
     return true;

@@ -171,7 +171,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
         if (model_node_has_disk_error(model->nodes[replica]))
-            plan_note(plan, "%s can't save its data: repair that before it is restarted",
+            plan_note(plan, "%s can't save its data: fix that before you restart it",
                 plan->nodes[to].name);
         if (recovery.strays > 0)
             plan_note(plan, "%s", recovery_describe_strays(model, &recovery).text);

@@ -99,7 +99,8 @@ struct cluster_host {
     /* Keys of the slot in this node's store, or CLUSTER_KEYS_UNKNOWN. */
     size_t (*count_keys)(void *context, unsigned slot);
     size_t (*count_all_keys)(void *context);
-    bool (*can_save)(void *context); /* nodes.conf; this tests the disk, so it is slow */
+    /* Whether nodes.conf can be written. This accesses the disk, so it is slow. */
+    bool (*can_save)(void *context);
 };
 
 /* saved: what nodes.conf had (nodes_conf.h), or NULL for a new node, which gives itself an ID.

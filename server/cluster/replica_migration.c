@@ -20,7 +20,7 @@ static bool replica_migration_may_take_over(const struct cluster_node *node)
     return replica_migration_is_good(node) && !node_has(node, NODE_NO_FAILOVER);
 }
 
-/* Whether one replica could take over at an orphan, and another one at this primary. */
+/* Whether the primary has two electable replicas: one for the orphan, and one to keep. */
 static bool replica_migration_has_spare(
     const struct cluster *cluster, const struct cluster_node *primary)
 {
@@ -89,8 +89,8 @@ static const struct cluster_node *replica_migration_choose_replica(
     return NULL;
 }
 
-/* Whether this replica is in sync, and another one that may take over has what this one had when the wait began. One
- * that has never synchronized announces the offset 0. */
+/* Whether this replica is in sync, and an electable sibling has reached the offset that this one
+ * had when the wait began. A replica that has never synchronized announces the offset 0. */
 static bool replica_migration_can_be_spared(
     const struct cluster *cluster, const struct cluster_node *orphan)
 {
