@@ -73,6 +73,8 @@ Test(atomic_moves, keys_are_counted)
     node_expect(source, "OK", "SET {06S}clock value PX 2");
     wait_until(LIMIT, node_integer(source, "EXISTS {06S}clock") == 0);
     cr_expect_eq(slotctl("%s 0", reshard), 0, "%s", slotctl_output);
+    /* If the target deleted it during the next move, that would account for a missing key. */
+    node_expect(target, "0", "EXISTS {06S}expired");
 
     cluster_fill(cluster, "{f}", 3); /* slot 3168; the rate delays the next one by seconds */
     cluster_fill(cluster, "{b}", 1); /* slot 3300 */
