@@ -36,13 +36,18 @@ static struct store *store;
 static struct journal *journal;
 static struct turn_runner *emptier; /* used by one thread at a time */
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next three */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next four */
 static struct data_set_figures last_read;
 static struct data_set_stream aof_stream;
 static struct {
     struct node_id primary, origin;
     int64_t used_since_ms; /* monotonic; 0: it is not in use */
 } provisional;
+/* The shard that this replica has left, while the data is still a copy of that shard's. */
+static struct former_shard {
+    struct node_id id; /* not set: there is none */
+    int64_t offset;
+} former_shard;
 
 void data_set_open(struct store *the_store, struct journal *the_journal)
 {
@@ -167,7 +172,7 @@ void data_set_set_serving(bool serves)
 {
     int64_t was = WHILE_SERVING;
     if (serves) {
-        atomic_store(&synced_offset, 0);
+        data_set_set_synced_offset(0);
         atomic_store(&is_foreign, false);
         atomic_store(&current_ms, WHILE_SERVING);
     } else {
@@ -202,7 +207,24 @@ int64_t data_set_aof_last_write(void)
 
 void data_set_set_synced_offset(int64_t offset)
 {
+    pthread_mutex_lock(&mutex);
+    former_shard = (struct former_shard){ 0 };
     atomic_store(&synced_offset, offset);
+    pthread_mutex_unlock(&mutex);
+}
+
+void data_set_change_shard(void)
+{
+    struct node_id from = current_view_shard_in_effect();
+    const struct cluster_view *view = current_view_hold();
+    struct node_id to = view->nodes[view->myself].shard_id;
+    current_view_release(view);
+    pthread_mutex_lock(&mutex);
+    if (data_set_synced_offset() >= 0)
+        former_shard = (struct former_shard){ from, data_set_synced_offset() };
+    bool returns = node_id_is_set(&to) && node_id_equal(&former_shard.id, &to);
+    atomic_store(&synced_offset, returns ? former_shard.offset : -1);
+    pthread_mutex_unlock(&mutex);
 }
 
 uint64_t data_set_count_keys(void)

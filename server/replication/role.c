@@ -135,8 +135,12 @@ static bool role_apply_wanted(bool may_wait)
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);
-    if (will && wanted.data == PRIMARY_DATA_OTHER)
-        data_set_set_synced_offset(-1);
+    if (will && wanted.data == PRIMARY_DATA_OTHER) {
+        if (was_replica && !loading)
+            data_set_change_shard();
+        else /* a former primary is empty, and a load may have ended after the change of shard */
+            data_set_set_synced_offset(-1);
+    }
     struct primary_target now = target;
     pthread_mutex_unlock(&mutex);
     turn_resume_all();
@@ -270,9 +274,9 @@ void role_set_synced(uint64_t of, int64_t offset)
 void role_end_load(void)
 {
     pthread_mutex_lock(&change);
-    loading = false;
     if (postponed)
         role_apply_wanted(true);
+    loading = false;
     pthread_mutex_unlock(&change);
 }
 

@@ -103,6 +103,27 @@ Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_
         "CLUSTER FAILOVER FORCE");
 }
 
+/* An operator sends it to another shard by mistake, and back before it has synchronized there. */
+Test(last_copy, replica_that_returns_from_another_shard_still_has_its_data, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
+    const char *id = node_id(primary);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(other));
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(other));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", id);
+    node_launch(primary);
+    wait_until(20000, node_has_role(replica, "master"));
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
 /* What it has on its disk counts, also without the primary. */
 static void restart_without_primary(const char *config, bool has_data)
 {
