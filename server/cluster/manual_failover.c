@@ -58,19 +58,25 @@ bool manual_failover_may_invite(const struct cluster *cluster, const struct clus
            !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_FAILOVER);
 }
 
-bool manual_failover_invite(struct cluster *cluster)
+bool manual_failover_invite(struct cluster *cluster, bool disk_failed)
 {
-    struct cluster_node *best = NULL;
+    struct cluster_node *next = NULL;
+    bool must_wait = cluster->manual_failover.deadline != 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (manual_failover_may_invite(cluster, node) &&
-            (best == NULL || node->offset > best->offset))
-            best = node;
+        if (!manual_failover_may_invite(cluster, node))
+            continue;
+        must_wait |= cluster->now - node->invited_time < MANUAL_FAILOVER_INVITE_MS;
+        if (next == NULL || node->invited_time < next->invited_time ||
+            (node->invited_time == next->invited_time && node->offset > next->offset))
+            next = node;
     }
-    if (best == NULL)
-        return false;
-    cluster_log(cluster, LOG_NOTICE, "Asking replica %s to take over", node_label(best).text);
-    outgoing_header_only(cluster, best, MESSAGE_MFSTART, 0);
+    if (next == NULL || must_wait)
+        return next != NULL;
+    next->invited_time = cluster->now;
+    if (!disk_failed) /* otherwise this may go on for hours */
+        cluster_log(cluster, LOG_NOTICE, "Asking replica %s to take over", node_label(next).text);
+    outgoing_header_only(cluster, next, MESSAGE_MFSTART, disk_failed ? MESSAGE_DISK_FAILED : 0);
     return true;
 }
 
@@ -79,9 +85,9 @@ void manual_failover_invited(
 {
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
-        cluster->manual_failover.deadline != 0 || !replication.has_data)
+        cluster->manual_failover.deadline != 0 || !replication.has_data || !replication.link_up)
         return;
-    if (disk_failed && (!replication.link_up || replication.disk_failed_ms > 0))
+    if (disk_failed && replication.disk_failed_ms > 0)
         return;
     if (!cluster->host.can_save(cluster->host.context))
         return; /* this node would exit when it saves the epoch of the election */
@@ -90,13 +96,12 @@ void manual_failover_invited(
     manual_failover_begin(cluster, false);
 }
 
-/* If the same replica asks again, writes stay paused: the last offset may be on its way already. */
+/* After a second request, from the same replica or another, writes stay paused: the last offset may
+ * be on its way already. */
 void manual_failover_requested(struct cluster *cluster, struct cluster_node *replica)
 {
     if (!node_is_primary(cluster->myself) || replica->primary != cluster->myself)
         return;
-    if (cluster->manual_failover.replica != replica)
-        manual_failover_end(cluster);
     cluster->manual_failover.deadline = cluster->now + TIMEOUT;
     cluster->manual_failover.replica = replica;
     cluster_log(

@@ -8,6 +8,8 @@
 
 struct cluster;
 
+enum { MANUAL_FAILOVER_INVITE_MS = 1000 }; /* between two invitations */
+
 struct manual_failover {
     int64_t deadline; /* when it is given up; 0: none is under way */
     struct cluster_node
@@ -35,13 +37,14 @@ void manual_failover_check(struct cluster *cluster);
 /* On both, whether it has succeeded or not; does nothing if none is under way. */
 void manual_failover_end(struct cluster *cluster);
 
-/* On a primary: asks the reachable replica with the highest offset to begin a manual failover.
- * False: there is none that may take over. */
-bool manual_failover_invite(struct cluster *cluster);
+/* On a primary: asks a replica to begin a manual failover. Call it repeatedly, because a replica
+ * declines without a reply: the replicas are asked in turn, one per second, beginning with the
+ * highest offset. False: there is no reachable replica that may take over. */
+bool manual_failover_invite(struct cluster *cluster, bool disk_failed);
 /* Whether the node is a reachable replica of this one that may take over. */
 bool manual_failover_may_invite(const struct cluster *cluster, const struct cluster_node *node);
-/* The primary has sent such an invitation. If its disk has failed, this node accepts only if it is
- * connected, and its own disk works. */
+/* The primary has sent such an invitation. This node accepts only if it is connected and, if the
+ * primary's disk has failed, if its own disk works. */
 void manual_failover_invited(
     struct cluster *cluster, const struct cluster_node *primary, bool disk_failed);
 

@@ -74,6 +74,7 @@ struct cluster_node {
     bool was_down;    /* since it was flagged FAIL it has said that it takes no writes */
     uint64_t orphaned_offset; /* this node's replication offset at orphaned_time */
     int64_t orphaned_time;    /* when the wait to migrate to it began; 0: there is none */
+    int64_t invited_time;     /* when this node, its primary, last asked it to take over */
     uint64_t vote_epoch;      /* the last election of this node in which it has voted */
     uint64_t
         granted_epoch; /* its last election that got this node's vote; 0: none since the start */

@@ -19,7 +19,6 @@
 #include "server/cluster/outgoing.h"
 
 enum { SILENCE = 5, PAUSE = 10 }; /* node timeouts */
-enum { INVITE_MS = 1000 };
 
 bool withdrawal_is_silent(const struct cluster *cluster)
 {
@@ -55,27 +54,20 @@ static void withdrawal_end(struct cluster *cluster)
 static void withdrawal_invite(struct cluster *cluster)
 {
     struct withdrawal *withdrawal = &cluster->withdrawal;
-    unsigned count = 0;
     if (cluster->manual_failover.deadline != 0)
         withdrawal->invite_at = cluster->now + cluster->config.node_timeout;
     if (cluster->now < withdrawal->invite_at)
         return;
-    withdrawal->invite_at = cluster->now + INVITE_MS;
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        count += manual_failover_may_invite(cluster, cluster->nodes.items[i]);
-    if (count == 0 ||
-        (!withdrawal_can_be_replaced(cluster) && !cluster->host.can_save(cluster->host.context)))
+    withdrawal->invite_at = cluster->now + MANUAL_FAILOVER_INVITE_MS;
+    if (!withdrawal_can_be_replaced(cluster) && !cluster->host.can_save(cluster->host.context))
         return;
-    if (withdrawal->invited == 0)
-        cluster_log(cluster, LOG_WARNING,
-            "This node has been unable to write to its disk for longer than cluster-node-timeout. "
-            "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
-            "does so, and only if it is connected and its own disk works");
-    unsigned turn = withdrawal->invited++ % count;
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        if (manual_failover_may_invite(cluster, cluster->nodes.items[i]) && turn-- == 0)
-            outgoing_header_only(
-                cluster, cluster->nodes.items[i], MESSAGE_MFSTART, MESSAGE_DISK_FAILED);
+    if (!manual_failover_invite(cluster, true) || withdrawal->has_invited)
+        return;
+    withdrawal->has_invited = true;
+    cluster_log(cluster, LOG_WARNING,
+        "This node has been unable to write to its disk for longer than cluster-node-timeout. "
+        "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
+        "does so, and only if it is connected and its own disk works");
 }
 
 void withdrawal_tick(struct cluster *cluster)
@@ -89,7 +81,7 @@ void withdrawal_tick(struct cluster *cluster)
     if (disk.disk_failed_ms > timeout)
         withdrawal_invite(cluster);
     else
-        withdrawal->invited = 0;
+        withdrawal->has_invited = false;
     if (withdrawal->since != 0) {
         bool in_vain = cluster->now - withdrawal->since > timeout * SILENCE;
         if (unfit && in_vain)

@@ -12,7 +12,7 @@ struct withdrawal {
     int64_t since;      /* when this node went silent; 0: it is not silent */
     int64_t not_before; /* after an unsuccessful attempt */
     int64_t invite_at;  /* when the next replica may be invited */
-    unsigned invited;   /* invitations since the disk failed */
+    bool has_invited;   /* since the disk failed */
 };
 
 /* Invites a replica, or begins or ends the silence. */

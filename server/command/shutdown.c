@@ -151,11 +151,11 @@ static bool shutdown_waits_for_failover(const struct shutdown *now)
         if (shutdown_is_open(now->number))
             shutdown_state.failover_until = clock_unix_ms() + CLUSTER_FAILOVER_TIMEOUT;
         pthread_mutex_unlock(&shutdown_mutex);
+    }
+    if (now->failover_until == 0 || clock_unix_ms() < now->failover_until) {
         bus_thread_post(shutdown_hand_over, NULL, (void *)(uintptr_t)now->number);
         return true;
     }
-    if (clock_unix_ms() < now->failover_until)
-        return true;
     log_write(LOG_WARNING, "No replica has taken over. SHUTDOWN FAILOVER needs a replica that runs "
                            "slotd, is in sync and does not have cluster-replica-no-failover");
     return false;

@@ -688,9 +688,9 @@ Test(cluster_state, a_manual_failover_goes_on_with_a_primary_that_was_restarted)
 }
 
 /* Writes in between would be lost: the replica may have the offset from before them. */
-Test(cluster_state, writes_stay_paused_when_a_replica_asks_again_for_a_manual_failover)
+Test(cluster_state, writes_stay_paused_when_a_manual_failover_is_requested_again)
 {
-    struct sim *sim = sim_create_formed(6, 3, 20);
+    struct sim *sim = sim_create_formed(7, 3, 20);
     struct cluster *primary = sim_cluster(sim, 0);
     struct cluster_effect effect;
     manual_failover_requested(primary, sim_node_seen_by(sim, 0, 3));
@@ -698,9 +698,27 @@ Test(cluster_state, writes_stay_paused_when_a_replica_asks_again_for_a_manual_fa
     sim_run(sim, 5);
     cr_assert(sim_writes_are_paused(sim, 0));
     manual_failover_requested(primary, sim_node_seen_by(sim, 0, 3));
+    manual_failover_requested(primary, sim_node_seen_by(sim, 0, 6)); /* by the other replica */
     while (cluster_next_effect(primary, &effect))
         cr_assert_neq(effect.kind, CLUSTER_EFFECT_UNPAUSE);
     sim_free(sim);
+}
+
+/* A replica that can't save nodes.conf declines. */
+Test(cluster_state, shutdown_failover_asks_the_next_replica_if_one_declines)
+{
+    for (unsigned declines = 3; declines <= 6; declines += 3) {
+        struct sim *sim = sim_create_formed(7, 3, 20);
+        sim_run(sim, 2000);
+        sim_set_disk(sim, declines, SIM_DISK_READ_ONLY);
+        for (int64_t ms = 0; ms < CLUSTER_FAILOVER_TIMEOUT && sim_owns_slots(sim, 0); ms += 100) {
+            cr_assert(cluster_hand_over(sim_cluster(sim, 0), sim_now(sim)));
+            sim_apply_effects(sim, 0);
+            sim_run(sim, 100);
+        }
+        cr_expect(sim_owns_slots(sim, declines == 3 ? 6 : 3));
+        sim_free(sim);
+    }
 }
 
 Test(cluster_state, a_manual_failover_that_cannot_succeed_ends_after_its_timeout)
