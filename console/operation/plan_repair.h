@@ -14,6 +14,33 @@ struct repair {
     struct error *error;
 };
 
+/* --- what the user has accepted --- */
+
+/* Whether all slots of the finding are in the set. */
+bool plan_repair_has_all(const struct repair *repair, const struct slot_set *set);
+/* Whether the user accepts that keys of all slots of the finding may be lost. */
+bool plan_repair_accepts_all(const struct repair *repair);
+/* The same. If not, the error says what would be lost: `why`. */
+bool plan_repair_may_lose(const struct repair *repair, const char *why);
+bool plan_repair_accepts_eviction(const struct repair *repair);
+
+/* --- slots and their keys --- */
+
+bool plan_repair_finish_move(const struct repair *repair);
+bool plan_repair_move_keys(const struct repair *repair);
+bool plan_repair_reveal_keys(const struct repair *repair);
+bool plan_repair_second_owner(const struct repair *repair);
+bool plan_repair_assign(const struct repair *repair);
+/* Tells a node that the slots belong to `owner`. It keeps their keys. */
+struct plan_step *plan_repair_add_give_up(
+    const struct repair *repair, int from, int owner, const struct slot_set *slots);
+
+/* --- nodes --- */
+
+bool plan_repair_failover(const struct repair *repair);
+bool plan_repair_epoch(const struct repair *repair);
+bool plan_repair_meet(const struct repair *repair);
+
 /* --- commands to the finding's node --- */
 
 bool plan_repair_unpause(const struct repair *repair);

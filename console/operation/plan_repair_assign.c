@@ -1,0 +1,325 @@
+/* The repair of slots without an owner. A node deletes its keys in slots that another node gets, so
+ * slots are assigned only when it is known where their keys are, or the user accepts their loss. */
+#include "common/memory.h"
+#include "console/model/findings.h"
+#include "console/model/format.h"
+#include "console/model/model.h"
+#include "console/model/recovery_text.h"
+#include "console/operation/last_seen.h"
+#include "console/operation/plan_build.h"
+#include "console/operation/plan_repair.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static int plan_repair_smallest_primary(const struct model *model, const unsigned *more)
+{
+    int smallest = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica || !node->member || node->contact != MODEL_ANSWERED ||
+            model_node_is_lost(node))
+            continue;
+        if (smallest == MODEL_NOBODY ||
+            node->slot_count + more[i] < model->nodes[smallest]->slot_count + more[smallest])
+            smallest = i;
+    }
+    return smallest;
+}
+
+/* By slot, the primary that has the most keys in it; MODEL_NOBODY: none has any. The caller frees
+ * the array. */
+static int *plan_repair_find_holders(const struct model *model)
+{
+    int *holders = memory_alloc(SLOT_COUNT * sizeof *holders);
+    int32_t *most = memory_alloc_zeroed(SLOT_COUNT, sizeof *most);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        holders[s] = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        for (size_t k = 0; k < node->stray_count; k++) {
+            const struct model_stray *stray = &node->strays[k];
+            if (stray->keys > most[stray->slot] && !node->replica && !model_node_is_lost(node)) {
+                holders[stray->slot] = i;
+                most[stray->slot] = stray->keys;
+            }
+        }
+    }
+    free(most);
+    return holders;
+}
+
+/* Whether it is known how many keys of the slots a node has. */
+static bool plan_repair_knows_keys(const struct repair *repair, const struct model_node *node)
+{
+    return node->replica || !node->member ||
+           (node->contact == MODEL_ANSWERED && !node->figures.loading &&
+               (repair->uncounted || plan_repair_has_all(repair, &node->counted)));
+}
+
+/* Whether that is known for all primaries. If not, the error names one, if possible one that is
+ * lost. */
+static bool plan_repair_knows_all_keys(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int unknown = MODEL_NOBODY;
+    char why[480];
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (model_node_is_lost(model->nodes[i]) && !model->nodes[i]->replica) {
+            struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
+            bool is_alone =
+                recovery.replica == MODEL_NOBODY && recovery.lost_replica == MODEL_NOBODY;
+            snprintf(why, sizeof why,
+                "%s may have the keys of these slots, and will delete them if another node owns "
+                "the slots when it comes back. First %.160s",
+                finding_node_name(model, i).text,
+                is_alone ? recovery_describe_start(model, i).text
+                         : "recover its shard, as slotctl check advises");
+            return plan_repair_may_lose(repair, why);
+        }
+        if (!model->nodes[i]->replica && model->nodes[i]->hidden_keys > 0) {
+            snprintf(why, sizeof why,
+                "%s has hidden keys, which may be those of these slots: repair keys-hidden first",
+                finding_node_name(model, i).text);
+            return plan_repair_may_lose(repair, why);
+        }
+        if (unknown == MODEL_NOBODY && !plan_repair_knows_keys(repair, model->nodes[i]))
+            unknown = i;
+    }
+    if (unknown == MODEL_NOBODY)
+        return true;
+    const struct model_node *node = model->nodes[unknown];
+    const char *reason = node->figures.loading ? "it is still loading its data" : node->trouble;
+    snprintf(why, sizeof why, "%s may have keys in these slots, but didn't report how many: %.200s",
+        finding_node_name(model, unknown).text, reason[0] != '\0' ? reason : "try again");
+    return plan_repair_may_lose(repair, why);
+}
+
+/* Whether the keys of all replicas are accounted for: their primary has slots, or has been counted
+ * and has as many keys. Any other replica may have the keys of these slots. */
+static bool plan_repair_knows_replicas(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        int64_t count = recovery_last_known(node).keys;
+        if (!node->replica || count <= 0 ||
+            (primary != NULL && !primary->replica &&
+                (primary->slot_count > 0 || node->figures.link_up ||
+                    primary->figures.keys >= count)))
+            continue;
+        struct format keys;
+        char why[480];
+        snprintf(why, sizeof why,
+            "replica %s has %s, which may be those of these slots, and follows no primary that has "
+            "them. Run CLUSTER FAILOVER TAKEOVER on it, or on another such replica if that has "
+            "newer data. Then slotctl fix assigns the slots to the node that has their keys",
+            finding_node_name(model, i).text, format_keys(&keys, count));
+        return plan_repair_may_lose(repair, why);
+    }
+    return true;
+}
+
+/* The keys that lost primaries were last seen with, if all their slots were among these. */
+static int64_t plan_repair_count_last_seen(const struct model *model, const struct slot_set *slots)
+{
+    int64_t keys = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (model_node_is_lost(node) && node->slot_count > 0 &&
+            node->last_seen.slots == node->slot_count && slot_set_is_subset(&node->slots, slots))
+            keys += node->last_seen.keys;
+    }
+    return keys;
+}
+
+/* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
+ * slots and with what their last owner was seen with. If not, the keys may be on a running node
+ * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
+ * the slots had another owner. */
+static bool plan_repair_finds_keys(const struct repair *repair)
+{
+    enum { FEW = 20, SHARE = 4 };
+    const struct model *model = repair->model;
+    const struct slot_set *slots = repair->finding->slots;
+    int64_t found = 0, others = 0;
+    unsigned served = 0;
+    struct finding_text lone = recovery_advise_lone_node(model);
+    if (lone.text[0] != '\0') /* it took only slots with keys, so they are no measure of others */
+        return plan_repair_may_lose(repair, lone.text);
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica || model_node_is_lost(node))
+            continue;
+        if (repair->uncounted && !plan_repair_has_all(repair, &node->counted))
+            return true; /* checked again once the keys have been counted */
+        int64_t keys = model_node_count_strays(node, slots);
+        found += keys;
+        if (node->slot_count > 0 && node->figures.keys > keys) {
+            others += node->figures.keys - keys;
+            served += node->slot_count;
+        }
+    }
+    int64_t expected = served > 0 ? others * slot_set_count(slots) / served : 0;
+    int64_t seen = last_seen_count_forgotten(model, slots);
+    expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
+    int64_t lost = plan_repair_count_last_seen(model, slots); /* this count may be outdated */
+    expected = lost > expected ? lost : expected;
+    if (found * SHARE >= expected)
+        return true;
+    struct format most, few;
+    char why[480];
+    snprintf(why, sizeof why,
+        "these slots should have about %s keys, but all known nodes together have %s. If the keys "
+        "are on a forgotten node, assigning the slots would delete them. Start that node if it "
+        "is down, and rejoin it first with slotctl -h THAT_NODE fix",
+        format_count(&most, expected), format_count(&few, found));
+    if (plan_repair_accepts_all(repair))
+        plan_note(repair->plan, "about %s keys in these slots are lost",
+            format_count(&most, expected - found));
+    return plan_repair_may_lose(repair, why);
+}
+
+/* The slots that each node of the model gets. */
+struct shares {
+    struct slot_set *sets;
+    unsigned *counts;
+};
+
+/* Slots with no keys on any node go to the primaries with the fewest slots, a range to each. */
+static bool plan_repair_share_out(
+    const struct model *model, const struct slot_set *slots, const struct shares *shares)
+{
+    unsigned *wanted = memory_alloc((model->node_count + 1) * sizeof *wanted);
+    unsigned left = slot_set_count(slots), s = 0;
+    int smallest = MODEL_NOBODY;
+    memcpy(wanted, shares->counts, model->node_count * sizeof *wanted);
+    for (; left > 0; left--, wanted[smallest]++)
+        if ((smallest = plan_repair_smallest_primary(model, wanted)) == MODEL_NOBODY)
+            break;
+    for (int i = 0; left == 0 && i < (int)model->node_count; i++) {
+        for (; s < SLOT_COUNT && shares->counts[i] < wanted[i]; s++) {
+            if (slot_set_has(slots, s)) {
+                slot_set_add(&shares->sets[i], s);
+                shares->counts[i]++;
+            }
+        }
+    }
+    free(wanted);
+    return left == 0;
+}
+
+/* A few empty slots between other lost slots go to the same owner: a node loses slots in ranges. */
+static void plan_repair_follow_neighbours(const struct slot_set *slots, int *holders)
+{
+    enum { NEAR = 32 };
+    for (int step = 1; step >= -1; step -= 2) {
+        int follows = MODEL_NOBODY, distance = 0;
+        for (int s = step > 0 ? 0 : SLOT_COUNT - 1; s >= 0 && s < SLOT_COUNT; s += step) {
+            bool lost = slot_set_has(slots, (unsigned)s);
+            distance = lost && holders[s] == MODEL_NOBODY ? distance + 1 : 0;
+            if (distance == 0)
+                follows = lost ? holders[s] : MODEL_NOBODY;
+            else if (distance <= NEAR)
+                holders[s] = follows;
+        }
+    }
+}
+
+/* Slots go to the primary that has most of their keys, or else to the one that had them last. */
+static bool plan_repair_choose_owners(const struct repair *repair, const struct shares *shares)
+{
+    const struct model *model = repair->model;
+    struct slot_set others = { { 0 } };
+    int *holders = plan_repair_find_holders(model);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (holders[s] == MODEL_NOBODY && model->slots[s].denied)
+            holders[s] = model->slots[s].owner;
+    plan_repair_follow_neighbours(repair->finding->slots, holders);
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int owner = holders[s];
+        if (!slot_set_has(repair->finding->slots, s))
+            continue;
+        if (owner == MODEL_NOBODY) {
+            slot_set_add(&others, s);
+        } else {
+            slot_set_add(&shares->sets[owner], s);
+            shares->counts[owner]++;
+        }
+    }
+    free(holders);
+    return plan_repair_share_out(model, &others, shares);
+}
+
+/* The user accepts that the keys are lost. A node that is down may still have them on its disk. */
+static void plan_repair_note_loss(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
+            plan_note(repair->plan,
+                "%s may have keys in these slots, and will delete them when it comes back. To keep "
+                "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "
+                "an append-only file, start a server with it and use slotctl import",
+                finding_node_name(model, i).text);
+}
+
+static void plan_repair_add_claim(
+    const struct repair *repair, int owner, const struct slot_set *slots)
+{
+    int node = plan_add_node(repair->plan, repair->model, owner);
+    struct plan_step *step = plan_add_step(repair->plan, PLAN_CLAIM, node, PLAN_NO_NODE);
+    step->slots = memory_copy(slots, sizeof *slots);
+    step->keys = model_node_count_strays(repair->model->nodes[owner], slots);
+    repair->plan->nodes[node].slots_after += slot_set_count(slots);
+}
+
+/* A node that is importing a slot ignores its new owner's claim, so it has to be told. */
+static void plan_repair_tell_importers(
+    const struct repair *repair, int owner, const struct slot_set *slots)
+{
+    const struct model *model = repair->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct slot_set set = { { 0 } };
+        if (i == owner || node->replica || model_node_is_lost(node))
+            continue;
+        for (size_t m = 0; m < node->view.move_count; m++) {
+            unsigned slot = node->view.moves[m].slot;
+            if (node->view.moves[m].importing && slot_set_has(slots, slot) &&
+                model->slots[slot].owner != owner)
+                slot_set_add(&set, slot);
+        }
+        if (!slot_set_is_empty(&set))
+            plan_repair_add_give_up(repair, i, owner, &set);
+    }
+}
+
+bool plan_repair_assign(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int lost = model_find_id(model, &repair->finding->node);
+    int successor = lost != MODEL_NOBODY ? recovery_find_successor(model, lost) : MODEL_NOBODY;
+    if (successor != MODEL_NOBODY) {
+        plan_repair_add_claim(repair, successor, repair->finding->slots);
+        return true;
+    }
+    if (!plan_repair_knows_all_keys(repair) || !plan_repair_knows_replicas(repair) ||
+        !plan_repair_finds_keys(repair))
+        return false;
+    struct shares shares = { memory_alloc_zeroed(model->node_count, sizeof *shares.sets),
+        memory_alloc_zeroed(model->node_count, sizeof *shares.counts) };
+    bool possible = plan_repair_choose_owners(repair, &shares);
+    for (int i = 0; possible && i < (int)model->node_count; i++)
+        if (shares.counts[i] > 0)
+            plan_repair_add_claim(repair, i, &shares.sets[i]);
+    for (int i = 0; possible && i < (int)model->node_count; i++)
+        if (shares.counts[i] > 0)
+            plan_repair_tell_importers(repair, i, &shares.sets[i]);
+    free(shares.sets);
+    free(shares.counts);
+    plan_repair_note_loss(repair);
+    return possible || error_set(repair->error, "no reachable primary can take the slots");
+}

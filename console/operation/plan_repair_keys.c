@@ -1,0 +1,224 @@
+/* Repairs that move keys to the owner of their slots: keys of an interrupted move, keys that clients
+ * can't reach, and keys of a second node that claims the slots. */
+#include "common/memory.h"
+#include "console/model/findings.h"
+#include "console/model/model.h"
+#include "console/model/open_slots.h"
+#include "console/operation/plan_build.h"
+#include "console/operation/plan_failover.h"
+#include "console/operation/plan_repair.h"
+#include <stdlib.h>
+
+/* --- open slots --- */
+
+/* Moves keys of the slots to their owner. Slots don't move, so no node has more or fewer of them
+ * afterwards. */
+static struct plan_step *plan_repair_add_keys(
+    const struct repair *repair, int owner, int from, const struct slot_set *slots)
+{
+    struct plan_step *step = plan_add_move(repair->plan, repair->model, owner, from, slots);
+    struct plan_node *nodes = repair->plan->nodes;
+    nodes[step->node].slots_after = nodes[step->node].slots_before;
+    nodes[step->peer].slots_after = nodes[step->peer].slots_before;
+    step->left_behind = true;
+    repair->plan->hides_keys |= model_node_may_hide_keys(repair->model->nodes[from]);
+    return step;
+}
+
+struct plan_step *plan_repair_add_give_up(
+    const struct repair *repair, int from, int owner, const struct slot_set *slots)
+{
+    struct plan *plan = repair->plan;
+    int node = plan_add_node(plan, repair->model, from);
+    struct plan_step *step =
+        plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, repair->model, owner));
+    step->slots = memory_copy(slots, sizeof *slots);
+    step->keys = model_node_count_strays(repair->model->nodes[from], step->slots);
+    step->bytes = -1;
+    return step;
+}
+
+/* A node imports slots that no node is migrating: the keys that it has go back to the owner. If
+ * Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of all
+ * these slots. */
+static bool plan_repair_return_keys(const struct repair *repair, int from, int owner)
+{
+    if (model_node_is_lost(repair->model->nodes[from]))
+        return error_set(
+            repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
+    if (!repair->model->nodes[from]->says_ok)
+        plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
+    plan_repair_add_keys(repair, owner, from, repair->finding->slots);
+    return true;
+}
+
+static bool plan_repair_may_merge(const struct repair *repair)
+{
+    if (!plan_repair_has_all(repair, repair->accepted.merged))
+        return error_set(repair->error, "%s", repair->finding->advice);
+    repair->plan->merges = true;
+    plan_note(repair->plan, "the copy may be outdated: keys that the owner has deleted come back");
+    return true;
+}
+
+/* Open slots of one finding have the same source and target. */
+bool plan_repair_finish_move(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    const struct slot_set *slots = repair->finding->slots;
+    unsigned first = 0, last;
+    if (!slot_set_next_range(slots, &first, &last))
+        return error_set(repair->error, "the finding has no slots");
+    const struct model_slot *slot = &model->slots[first];
+    if (open_slots_is_leftover(model, first) && !plan_repair_may_merge(repair))
+        return false;
+    if (slot->migrating_to == MODEL_NOBODY && slot->owner != MODEL_NOBODY &&
+        slot->owner != slot->importing_at && !model_node_is_lost(model->nodes[slot->owner]))
+        return plan_repair_return_keys(repair, slot->importing_at, slot->owner);
+    struct plan_reshard_request request = { .ranges = slots };
+    int successor = open_slots_successor(model, first);
+    request.to = open_slots_target(model, first);
+    if (request.to == MODEL_NOBODY && successor != MODEL_NOBODY) {
+        return error_set(repair->error,
+            "the slots were being moved to a node that is down, whose replica %s may have their "
+            "keys: %s",
+            finding_node_name(model, successor).text, plan_failover_advice(model, successor).text);
+    }
+    if (request.to == MODEL_NOBODY) /* rolled back where they are */
+        request.to = model->slots[first].owner;
+    if (request.to == MODEL_NOBODY)
+        return error_set(repair->error, "the slots have no owner: repair that first");
+    request.replace = request.accepts_loss = plan_repair_accepts_all(repair);
+    int lost = open_slots_lost_target(model, first);
+    if (lost != MODEL_NOBODY && !request.accepts_loss)
+        return error_set(repair->error,
+            "%s may have the only copy of some keys in these slots: recover it first, and then run "
+            "slotctl fix again",
+            finding_node_name(model, lost).text);
+    if (!plan_reshard(model, &request, repair->plan, repair->error))
+        return false;
+    repair->plan->loses_keys |= lost != MODEL_NOBODY;
+    return true;
+}
+
+/* --- keys that clients can't reach --- */
+
+bool plan_repair_move_keys(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    const struct finding *finding = repair->finding;
+    int from = model_find_id(model, &finding->repair_node);
+    if (from == MODEL_NOBODY)
+        return error_set(repair->error, "%s is gone", finding->name);
+    if (slot_set_overlaps(finding->slots, &model->nodes[from]->leftovers) &&
+        !plan_repair_may_merge(repair))
+        return false;
+    for (int to = 0; to < (int)model->node_count; to++) {
+        struct slot_set set = { { 0 } };
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            if (slot_set_has(finding->slots, s) && model->slots[s].owner == to)
+                slot_set_add(&set, s);
+        if (slot_set_is_empty(&set))
+            continue;
+        if (model_node_is_lost(model->nodes[to]))
+            return error_set(repair->error, "%s, which owns the slots, doesn't answer",
+                finding_node_name(model, to).text);
+        if (!model->nodes[from]->says_ok)
+            return error_set(repair->error,
+                "%s keeps the keys, but can't move them while its cluster_state is fail: make sure "
+                "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
+                "again",
+                finding->name);
+        struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
+        step->keys = model_node_count_strays(model->nodes[from], &set);
+        step->bytes = -1;
+    }
+    return true;
+}
+
+static bool plan_repair_has_move(const struct model_node *node, unsigned slot)
+{
+    for (size_t i = 0; i < node->view.move_count; i++)
+        if (node->view.moves[i].slot == slot)
+            return true;
+    return false;
+}
+
+/* SETSLOT IMPORTING has to name a source, but any other primary will do. Slots that are open are
+ * left alone, because their own repair comes first, unless they have no owner: then another node
+ * may have opened them for the same search. */
+bool plan_repair_reveal_keys(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int index = model_find_id(model, &repair->finding->repair_node), source = MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return error_set(repair->error, "%s is gone", repair->finding->name);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != index && !model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
+            model_find_line(model, index, i) != NULL)
+            source = i;
+    if (source == MODEL_NOBODY)
+        return error_set(repair->error,
+            "%s can locate these keys only if it knows another primary: add one first",
+            repair->finding->name);
+    struct slot_set slots = { { 0 } };
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &model->slots[s];
+        bool is_unowned = slot->owner == MODEL_NOBODY || slot->denied;
+        bool is_searched = is_unowned && slot->migrating_to == MODEL_NOBODY &&
+                           !plan_repair_has_move(model->nodes[index], s);
+        if ((slot->owner != index || slot->denied) && slot->second_owner != index &&
+            (!open_slots_has(model, s) || is_searched))
+            slot_set_add(&slots, s);
+    }
+    int node = plan_add_node(repair->plan, model, index);
+    struct plan_step *step =
+        plan_add_step(repair->plan, PLAN_REVEAL, node, plan_add_node(repair->plan, model, source));
+    step->slots = memory_copy(&slots, sizeof slots);
+    step->keys = model->nodes[index]->hidden_keys;
+    plan_note(repair->plan, "afterwards, slotctl fix slots-open moves the keys to their owners");
+    return true;
+}
+
+/* --- slots that two nodes claim --- */
+
+/* A node that doesn't hear from most primaries refuses MIGRATE. */
+static bool plan_repair_can_move_keys(const struct model_node *from, const struct model_node *to)
+{
+    return from->says_ok && to->says_ok && !model_node_is_lost(to);
+}
+
+bool plan_repair_second_owner(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    const struct finding *finding = repair->finding;
+    struct plan *plan = repair->plan;
+    int from = model_find_id(model, &finding->node),
+        to = model_find_id(model, &finding->repair_node);
+    if (from == MODEL_NOBODY || to == MODEL_NOBODY)
+        return error_set(repair->error, "one of the two nodes is gone");
+    if (model_node_is_lost(model->nodes[to]))
+        return error_set(repair->error, "%s doesn't answer", finding_node_name(model, to).text);
+    int64_t keys = plan_repair_add_give_up(repair, from, to, finding->slots)->keys;
+    plan->replace = plan_repair_accepts_all(repair);
+    if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {
+        plan_note(plan,
+            "%s can't move its keys now (CLUSTERDOWN), but will no longer delete them. Make sure "
+            "that the nodes can reach each other's cluster bus ports, then run slotctl fix again "
+            "to move them",
+            finding->name);
+        return true;
+    }
+    struct plan_step *step = plan_repair_add_keys(repair, to, from, finding->slots);
+    step->keys = keys;
+    step->bytes = -1;
+    struct error why;
+    if (!plan_repair_accepts_eviction(repair) && plan_would_evict(plan, model, &why)) {
+        free(plan->steps[--plan->step_count].slots); /* giving up the slots is still urgent */
+        plan_note(plan,
+            "%s keeps its keys for now, because the owner would have to evict keys to make room. "
+            "Raise the owner's maxmemory, then run slotctl fix again",
+            finding->name);
+    }
+    return true;
+}

@@ -1,0 +1,103 @@
+/* Repairs of a node's place in the cluster: a failover, a new config epoch, and CLUSTER MEET. */
+#include "common/text.h"
+#include "console/model/capacity.h"
+#include "console/model/findings.h"
+#include "console/model/majority.h"
+#include "console/model/model.h"
+#include "console/model/recovery_text.h"
+#include "console/operation/plan_build.h"
+#include "console/operation/plan_failover.h"
+#include "console/operation/plan_repair.h"
+
+/* Whether a node would delete its keys if it heard more of the others. The error says so. */
+static bool plan_repair_has_second_owner(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int second = model->slots[s].second_owner;
+        bool may_lose = repair->accepted.slots != NULL && slot_set_has(repair->accepted.slots, s);
+        if (second != MODEL_NOBODY && !may_lose) {
+            error_set(repair->error,
+                "%s would delete its keys in slots that it claims but %s owns: repair "
+                "slots-claimed-twice first",
+                finding_node_name(model, second).text,
+                finding_node_name(model, model->slots[s].owner).text);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without a majority of the primaries, the replica couldn't be elected. */
+bool plan_repair_failover(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int replica = model_find_id(model, &repair->finding->repair_node),
+        primary = model_find_id(model, &repair->finding->node);
+    char why[480];
+    if (replica == MODEL_NOBODY || primary == MODEL_NOBODY)
+        return error_set(repair->error, "one of the two nodes is gone");
+    if (majority_endangers_others(model, primary, repair->accepted.slots, repair->error))
+        return false;
+    struct recovery recovery = recovery_find(model, primary, replica);
+    text_print(why, sizeof why, "%s%s%s%s%s: %s",
+        recovery.strays > 0 ? recovery_describe_strays(model, &recovery).text : "",
+        recovery.strays > 0 ? "; " : "",
+        recovery.evicts ? capacity_describe_eviction(model, replica).text : "",
+        recovery.evicts ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
+        recovery_describe_alternative(model, primary, &recovery).text);
+    if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
+        return false;
+    bool loses = repair->plan->loses_keys || majority_endangers_others(model, primary, NULL, NULL);
+    bool possible = plan_failover_lossy(model, replica,
+        recovery.has_votes && recovery.copy != RECOVERY_NO_COPY ? PLAN_FAILOVER_FORCE
+                                                                : PLAN_FAILOVER_TAKEOVER,
+        RECOVERY_NO_COPY, repair->plan, repair->error);
+    repair->plan->loses_keys = loses;
+    return possible;
+}
+
+bool plan_repair_epoch(const struct repair *repair)
+{
+    int node = model_find_id(repair->model, &repair->finding->repair_node);
+    if (node == MODEL_NOBODY || model_node_is_lost(repair->model->nodes[node]))
+        return error_set(repair->error, "the node doesn't answer");
+    if (plan_repair_has_second_owner(repair))
+        return false;
+    plan_add_step(repair->plan, PLAN_BUMP_EPOCH, plan_add_node(repair->plan, repair->model, node),
+        PLAN_NO_NODE);
+    return true;
+}
+
+static bool plan_repair_is_unknown(const struct model *model, int from, int about)
+{
+    int64_t age;
+    enum model_opinion opinion = model_opinion(model, from, about, &age);
+    return opinion == MODEL_THINKS_NOTHING || opinion == MODEL_THINKS_HANDSHAKE;
+}
+
+const char plan_repair_meet_caveat[] =
+    "for 60 seconds after CLUSTER FORGET, Valkey and Redis 7.2 or later drop the node again "
+    "whenever it rejoins; in that case, repeat the repair after a minute";
+
+bool plan_repair_meet(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int stranger = model_find_id(model, &repair->finding->repair_node);
+    if (stranger == MODEL_NOBODY || model_node_is_lost(model->nodes[stranger]))
+        return error_set(repair->error, "the node doesn't answer");
+    if (plan_repair_has_second_owner(repair))
+        return false;
+    int node = plan_add_node(repair->plan, model, stranger);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != stranger && model->nodes[i]->member && !model_node_is_lost(model->nodes[i]) &&
+            (plan_repair_is_unknown(model, stranger, i) ||
+                plan_repair_is_unknown(model, i, stranger)))
+            plan_add_step(repair->plan, PLAN_MEET, node, plan_add_node(repair->plan, model, i));
+    bool may_drop = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        may_drop |= !model_node_is_slotd(model->nodes[i]);
+    if (may_drop)
+        plan_note(repair->plan, "%s", plan_repair_meet_caveat);
+    return true;
+}
