@@ -226,10 +226,9 @@ struct finding_text finding_save_elsewhere(
     const struct model *model, const struct model_node *primary)
 {
     struct finding_text text = { "" };
-    int replica = primary->replica ? MODEL_NOBODY : model_best_replica(model, primary);
-    if (replica == MODEL_NOBODY || !model->nodes[replica]->figures.link_up ||
-        replica_json_of(model, model->nodes[replica]) == REPLICA_JSON_LACKS ||
-        model_node_has_disk_error(model->nodes[replica]))
+    int replica = model_saving_replica(model, primary);
+    if (replica == MODEL_NOBODY ||
+        replica_json_of(model, model->nodes[replica]) == REPLICA_JSON_LACKS)
         return text;
     struct finding_text name = finding_node_name(model, replica);
     text_print(text.text, sizeof text.text, "; until then, %s can take over: %s failover %s",

@@ -237,6 +237,14 @@ int model_best_replica(const struct model *model, const struct model_node *prima
     return best;
 }
 
+int model_saving_replica(const struct model *model, const struct model_node *primary)
+{
+    int best = primary->replica ? MODEL_NOBODY : model_best_replica(model, primary);
+    bool saves = best != MODEL_NOBODY && model->nodes[best]->figures.link_up &&
+                 !model_node_has_disk_error(model->nodes[best]);
+    return saves ? best : MODEL_NOBODY;
+}
+
 unsigned model_shard_replicas(
     const struct model *model, int shard, int replicas[MODEL_REPLICAS_MAX])
 {

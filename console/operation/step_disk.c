@@ -24,16 +24,6 @@ static bool step_disk_changes_cluster(const struct plan *plan)
     return false;
 }
 
-/* The replica that could take over from this primary; MODEL_NOBODY: there is none. */
-static int step_disk_find_successor(const struct model *model, const struct model_node *primary)
-{
-    int replica = model_best_replica(model, primary);
-    return replica != MODEL_NOBODY && model->nodes[replica]->figures.link_up &&
-                   !model_node_has_disk_error(model->nodes[replica])
-               ? replica
-               : MODEL_NOBODY;
-}
-
 /* Whether an election succeeds even if the primaries with disk errors exit instead of voting. */
 static bool step_disk_has_votes(const struct model *model)
 {
@@ -58,7 +48,7 @@ static bool step_disk_is_at_risk(
     const struct plan_step *first = &plan->steps[0];
     bool fails_over = first->kind == PLAN_FAILOVER_STEP;
     if (!node->replica)
-        return !fails_over || step_disk_find_successor(model, node) == MODEL_NOBODY ||
+        return !fails_over || model_saving_replica(model, node) == MODEL_NOBODY ||
                (plan->mode != PLAN_FAILOVER_TAKEOVER && !step_disk_has_votes(model));
     int primary = model_find_id(model, &node->primary);
     return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
@@ -79,9 +69,8 @@ static void step_disk_on_saved(void *context, struct client_answer *answer)
     }
     address_format(name, address);
     step_write_resume(operation, 0);
-    bool has_successor = node != MODEL_NOBODY && !model->nodes[node]->replica &&
-                         step_disk_has_votes(model) &&
-                         step_disk_find_successor(model, model->nodes[node]) != MODEL_NOBODY;
+    bool has_successor = node != MODEL_NOBODY && step_disk_has_votes(model) &&
+                         model_saving_replica(model, model->nodes[node]) != MODEL_NOBODY;
     step_end(operation, OPERATION_FAILED,
         "%s can't write its nodes.conf, so any change to the cluster can make it exit and lose the "
         "keys that it hasn't saved. First free some space on its disk; a megabyte is enough%s%s",
