@@ -110,6 +110,14 @@ bool words_split(struct bytes line, struct words *words)
     }
 }
 
+bool words_have_zero(const struct words *words)
+{
+    for (size_t i = 0; i < words->count; i++)
+        if (memchr(words->items[i].data, '\0', words->items[i].len) != NULL)
+            return true;
+    return false;
+}
+
 void words_free(struct words *words)
 {
     free(words->items);

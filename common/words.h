@@ -14,6 +14,8 @@ struct words {
 
 bool words_split(struct bytes line, struct words *words); /* false: unbalanced quotes */
 void words_free(struct words *words);
+/* Whether a word contains a NUL byte, which would end it in an argv. */
+bool words_have_zero(const struct words *words);
 /* Appends the bytes as one word that words_split can read, with quotes only if necessary. What
  * can't be printed becomes \xHH. */
 void words_quote(struct buffer *out, struct bytes word);

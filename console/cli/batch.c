@@ -44,14 +44,6 @@ static void batch_free_words(char **argv, size_t count)
     free(argv);
 }
 
-static bool batch_has_zero(const struct words *words)
-{
-    for (size_t i = 0; i < words->count; i++)
-        if (memchr(words->items[i].data, '\0', words->items[i].len) != NULL)
-            return true;
-    return false;
-}
-
 static int batch_fail_zero(struct cli *cli)
 {
     return cli_fail(cli, CLI_USAGE, "a command line can't contain a NUL byte");
@@ -59,7 +51,7 @@ static int batch_fail_zero(struct cli *cli)
 
 static int batch_run_words(struct cli *cli, const struct words *words)
 {
-    if (batch_has_zero(words))
+    if (words_have_zero(words))
         return batch_fail_zero(cli);
     char **argv = batch_copy_words(words);
     int code = cli_run_words(cli, (int)words->count, argv);

@@ -325,15 +325,6 @@ static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
     }
 }
 
-/* Commands take their words as main does, where a NUL byte ends a word. */
-static bool prompt_line_has_zero(const struct words *words)
-{
-    for (size_t i = 0; i < words->count; i++)
-        if (memchr(words->items[i].data, '\0', words->items[i].len) != NULL)
-            return true;
-    return false;
-}
-
 /* Whether the line is a Redis command, or a batch, which may contain some. */
 static bool prompt_line_runs_redis(const struct prompt_line *line)
 {
@@ -346,7 +337,7 @@ void prompt_line_run(struct tui *tui, const char *text)
     struct prompt_line line;
     if (!prompt_line_read(&line, tui, text)) {
         tui_show_message(tui, MODEL_BAD, "unbalanced quotes");
-    } else if (prompt_line_has_zero(&line.words)) {
+    } else if (words_have_zero(&line.words)) {
         tui_show_message(tui, MODEL_BAD,
             "nothing was done: a command can't contain NUL bytes; use the Keys view (4) for such "
             "keys");
