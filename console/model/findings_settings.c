@@ -49,7 +49,7 @@ static void findings_find_other_settings(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (unsigned s = 0; s < SETTING_COUNT; s++) {
-        if (s == SETTING_REPLICA_MIGRATION)
+        if (s >= SETTING_REPLICA_MIGRATION && !setting_is_secret(s))
             continue; /* it is a choice for each node */
         struct finding *finding =
             findings_compare_nodes(findings, row, model, setting_name(s), findings_get_setting, s);

@@ -28,6 +28,7 @@ static const char *const setting_names[] = {
     [SETTING_DATABASES] = "cluster-databases",
     [SETTING_VALIDITY_FACTOR] = "cluster-replica-validity-factor",
     [SETTING_REPLICA_MIGRATION] = "cluster-allow-replica-migration",
+    [SETTING_MIGRATION_BARRIER] = "cluster-migration-barrier",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",
     [SETTING_PRIMARY_USER] = "masteruser",

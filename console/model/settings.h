@@ -22,7 +22,9 @@ enum setting {
     SETTING_ENDPOINT_TYPE,
     SETTING_DATABASES,
     SETTING_VALIDITY_FACTOR,
+    /* The directives from here up to the passwords are a choice for each node. */
     SETTING_REPLICA_MIGRATION,
+    SETTING_MIGRATION_BARRIER,
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */
     SETTING_PRIMARY_PASSWORD, /* that it sends to its primary */

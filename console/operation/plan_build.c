@@ -479,18 +479,12 @@ void plan_update_figures(struct plan *plan, const struct model *model)
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
 }
 
-/* Whether a move can make node `n` a replica of its target: its shard loses its last slot, or it is
- * one of several replicas, and the target is a new primary without any. */
-static bool plan_build_may_follow(
-    const struct plan *plan, const struct model *model, const struct plan_build_move *move, int n)
+/* Whether the node is one of enough replicas to migrate to a primary that has none. */
+static bool plan_build_is_spare(const struct model *model, const struct model_node *node)
 {
-    int primary = plan_primary_of(model, n), replicas[MODEL_REPLICAS_MAX];
-    const struct model_node *target = model->nodes[move->to];
-    if (primary == move->from && plan->nodes[move->step->peer].slots_after == 0)
-        return true;
-    return model->nodes[n]->replica && target->slot_count == 0 &&
-           model_best_replica(model, target) == MODEL_NOBODY &&
-           model_shard_replicas(model, model->nodes[n]->shard, replicas) > 1;
+    int64_t barrier = setting_number(&node->settings, SETTING_MIGRATION_BARRIER, 1);
+    int64_t replicas = node->shard >= 0 ? model->shards[node->shard].member_count : 0;
+    return node->replica && replicas > 1 && replicas > barrier;
 }
 
 /* A replica of Redis or Valkey that can't read the data of its new primary can still be elected,
@@ -499,28 +493,34 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
     const struct plan_build_move *move, struct error *error)
 {
     static const char risk[] = "could then be elected without any keys",
-                      advice[] = "slotctl config set cluster-allow-replica-migration no --rewrite";
+                      advice[] = "config set cluster-allow-replica-migration no --rewrite";
     int to = move->to;
     const struct model_node *target = model->nodes[to];
+    struct client_command slotctl = finding_command(model, target);
+    bool empties = plan->nodes[move->step->peer].slots_after == 0;
+    bool attracts = target->slot_count == 0 && model_best_replica(model, target) == MODEL_NOBODY;
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
-        if (model_node_is_slotd(node) || !plan_build_may_follow(plan, model, move, n) ||
-            model_node_lacks_json(node, target) ||
+        bool may_follow = (empties && plan_primary_of(model, n) == move->from) ||
+                          (attracts && plan_build_is_spare(model, node));
+        if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target) ||
             strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0)
             continue;
         bool reads = model_node_reads(node, target);
         if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION])
             return error_set(error,
                 "%s (%s) could automatically become a replica of %s (%s). It may be unable to read "
-                "that node's data, and %s. First run %s",
+                "that node's data, and %s. First run %s %s",
                 finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, to).text, target->figures.version, risk, advice);
+                finding_node_name(model, to).text, target->figures.version, risk, slotctl.text,
+                advice);
         if ((!reads || model_node_reads_only_some(node, target)) &&
             strstr(plan->notes, risk) == NULL)
             plan_note(plan,
                 "warning: %s may become a replica of %s. It may be unable to read some of that "
-                "node's data, and %s. To prevent that, first run %s",
-                finding_node_name(model, n).text, finding_node_name(model, to).text, risk, advice);
+                "node's data, and %s. To prevent that, first run %s %s",
+                finding_node_name(model, n).text, finding_node_name(model, to).text, risk,
+                slotctl.text, advice);
     }
     return true;
 }

@@ -137,7 +137,10 @@ Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_canno
     run_redis_7();
     cr_expect(rebalance(NULL, NULL, NULL), "%s", error.text);
     strcpy(model->nodes[fake_cluster_find(model, 7003)]->figures.version, "valkey 9.1.0");
-    expect_plan_refused(rebalance(NULL, NULL, NULL), &error, "elected without any keys");
+    expect_plan_refused(rebalance(NULL, NULL, NULL), &error, "-p 7003 config set cluster-allow");
+    for (size_t i = 0; i < model->node_count; i++)
+        setting_keep(&model->nodes[i]->settings, BYTES("cluster-migration-barrier"), BYTES("2"));
+    cr_expect(rebalance(NULL, NULL, NULL), "%s", error.text);
 }
 
 Test(console_rebalance, weights_give_larger_and_smaller_shares)
