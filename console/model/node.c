@@ -104,21 +104,32 @@ bool model_node_lacks_json(const struct model_node *node, const struct model_nod
     return node->figures.json == MODEL_JSON_NONE || node->figures.has_rejected;
 }
 
-bool model_node_reads(const struct model_node *node, const struct model_node *other)
+bool model_version_reads(const char *version, const char *other)
 {
     char program[16], other_program[16];
     unsigned major, minor, other_major, other_minor;
-    if (model_node_lacks_json(node, other))
-        return false;
-    if (sscanf(node->figures.version, "%15s %u.%u", program, &major, &minor) != 3 ||
-        sscanf(other->figures.version, "%15s %u.%u", other_program, &other_major, &other_minor) !=
-            3)
+    if (sscanf(version, "%15s %u.%u", program, &major, &minor) != 3 ||
+        sscanf(other, "%15s %u.%u", other_program, &other_major, &other_minor) != 3)
         return true;
     if (strcmp(program, "valkey") == 0 && strcmp(other_program, "redis") == 0)
         return other_major < 7 || (other_major == 7 && other_minor <= 2);
     if (strcmp(program, other_program) != 0)
         return strcmp(program, "slotd") == 0 || strcmp(other_program, "slotd") == 0;
     return major > other_major || (major == other_major && minor >= other_minor);
+}
+
+bool model_node_reads(const struct model_node *node, const struct model_node *other)
+{
+    return !model_node_lacks_json(node, other) &&
+           model_version_reads(node->figures.version, other->figures.version);
+}
+
+/* Since 9.1, Valkey sends an older replica the format of its version, unless the data needs a newer
+ * one. */
+bool model_version_adapts_sync(const char *primary, const char *replica)
+{
+    return strncmp(replica, "valkey ", 7) == 0 && strncmp(primary, "valkey ", 7) == 0 &&
+           strverscmp(primary, "valkey 9.1") >= 0;
 }
 
 bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other)

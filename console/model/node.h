@@ -330,6 +330,11 @@ bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
+/* The same by their versions alone, such as "redis 7.0.15". True if one of them is empty. */
+bool model_version_reads(const char *version, const char *other);
+/* Whether a full sync works even if the replica is older, as long as the primary has no data of a
+ * newer kind, such as hash fields with an expiry. */
+bool model_version_adapts_sync(const char *primary, const char *replica);
 /* Whether the other node supports kinds of data that this one may be unable to read, such as hash
  * field expiration on slotd, or the vector sets of Redis 8. */
 bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other);

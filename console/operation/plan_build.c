@@ -507,7 +507,8 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
             strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0)
             continue;
         bool reads = model_node_reads(node, target);
-        if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION])
+        if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION] &&
+            !model_version_adapts_sync(target->figures.version, node->figures.version))
             return error_set(error,
                 "%s (%s) could automatically become a replica of %s (%s). It may be unable to read "
                 "that node's data, and %s. First run %s %s",

@@ -1,6 +1,7 @@
 /* Plans of rebalance: each primary gets its share of the slots, keys or bytes, with few moves. */
 #include "console/model/build.h"
 #include "console/model/slot_load.h"
+#include "tests/support/choice.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
@@ -128,6 +129,23 @@ Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it
         setting_keep(
             &model->nodes[i]->settings, BYTES("cluster-allow-replica-migration"), BYTES("no"));
     cr_expect(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+}
+
+static void set_version(int port, const char *version)
+{
+    strcpy(model->nodes[fake_cluster_find(model, port)]->figures.version, version);
+}
+
+Test(console_rebalance, valkey_8_may_follow_a_valkey_that_sends_its_format, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    run_redis_7();
+    for (int port = 7001; port <= 7005; port++)
+        set_version(port, port == 7002 ? "valkey 9.0.3" : "valkey 8.1.1");
+    expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "elected without any keys");
+    set_version(7002, "valkey 9.1.2");
+    cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "elected without any keys");
 }
 
 /* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
