@@ -487,24 +487,67 @@ static bool plan_build_is_spare(const struct model *model, const struct model_no
     return node->replica && replicas > 1 && replicas > barrier;
 }
 
+static bool plan_build_may_migrate(const struct model_node *node)
+{
+    return strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0;
+}
+
+/* A node that has never been seen probably runs the same version as its primary. */
+static const char *plan_build_guess_version(
+    const struct model_node *node, const struct model_node *primary)
+{
+    return node->figures.version[0] != '\0'     ? node->figures.version
+           : node->last_seen.version[0] != '\0' ? node->last_seen.version
+                                                : primary->figures.version;
+}
+
+/* A member of an emptied shard that is down can't be configured, and may follow the new owner when
+ * it returns. That includes a former primary. */
+static bool plan_build_check_lost_followers(const struct plan *plan, const struct model *model,
+    const struct plan_build_move *move, struct error *error)
+{
+    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
+    if (plan->nodes[move->step->peer].slots_after > 0)
+        return true;
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        const char *version = plan_build_guess_version(node, source);
+        if (node->shard == source->shard && model_node_is_lost(node) &&
+            !model_version_reads(version, target->figures.version) &&
+            !model_version_adapts_sync(target->figures.version, version))
+            return error_set(error,
+                "%s (probably %s) is down, and could become a replica of %s (%s) when it returns. "
+                "It may be unable to read that node's data, and could then be elected without any "
+                "keys. Start it first, or run %s remove %s",
+                finding_node_name(model, n).text, version, finding_node_name(model, move->to).text,
+                target->figures.version, finding_command(model, target).text, node->id.text);
+    }
+    return true;
+}
+
 /* A replica of Redis or Valkey that can't read the data of its new primary can still be elected,
- * without any of its keys. */
+ * without any of its keys. A node gets a new primary if its shard loses its last slot, or if the
+ * target is a new primary without replicas. If an emptied primary becomes a replica, its replicas
+ * follow it, whatever their own configuration. */
 static bool plan_build_check_followers(struct plan *plan, const struct model *model,
     const struct plan_build_move *move, struct error *error)
 {
     static const char risk[] = "could then be elected without any keys",
                       advice[] = "config set cluster-allow-replica-migration no --rewrite";
     int to = move->to;
-    const struct model_node *target = model->nodes[to];
+    const struct model_node *source = model->nodes[move->from], *target = model->nodes[to];
     struct client_command slotctl = finding_command(model, target);
     bool empties = plan->nodes[move->step->peer].slots_after == 0;
     bool attracts = target->slot_count == 0 && model_best_replica(model, target) == MODEL_NOBODY;
+    if (!plan_build_check_lost_followers(plan, model, move, error))
+        return false;
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
-        bool may_follow = (empties && plan_primary_of(model, n) == move->from) ||
-                          (attracts && plan_build_is_spare(model, node));
-        if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target) ||
-            strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0)
+        bool may_follow =
+            empties && plan_primary_of(model, n) == move->from
+                ? plan_build_may_migrate(node) || plan_build_may_migrate(source)
+                : attracts && plan_build_may_migrate(node) && plan_build_is_spare(model, node);
+        if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target))
             continue;
         bool reads = model_node_reads(node, target);
         if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION] &&

@@ -148,6 +148,40 @@ Test(console_rebalance, valkey_8_may_follow_a_valkey_that_sends_its_format, VARI
     expect_plan_text_with(&plan, "elected without any keys");
 }
 
+static void forbid_migration(int first_port, int last_port)
+{
+    for (int port = first_port; port <= last_port; port++)
+        setting_keep(&model->nodes[fake_cluster_find(model, port)]->settings,
+            BYTES("cluster-allow-replica-migration"), BYTES("no"));
+}
+
+Test(console_rebalance, an_older_replica_would_follow_its_emptied_primary, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    run_redis_7();
+    set_version(7001, "slotd 1.0.0");
+    set_version(7002, "redis 8.6.2");
+    forbid_migration(7004, 7005);
+    expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "7004 (redis 7.0.15) could");
+    forbid_migration(7001, 7001);
+    cr_expect(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+}
+
+Test(console_rebalance, a_shard_is_not_emptied_while_an_older_replica_is_down, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    run_redis_7();
+    set_version(7002, "redis 8.6.2");
+    forbid_migration(7001, 7005);
+    fake_cluster_silence(model, 7004);
+    expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "Start it first");
+    cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    set_version(7004, ""); /* it has never been seen */
+    expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "(probably redis 7.0.15)");
+    strcpy(model->nodes[fake_cluster_find(model, 7004)]->last_seen.version, "redis 8.6.0");
+    cr_expect(rebalance(NULL, "7001=0", NULL), "%s", error.text);
+}
+
 /* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
 Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_cannot_read)
 {
