@@ -453,6 +453,22 @@ static void plan_build_note_older_target(
             finding_node_name(model, from).text, source->figures.version, risk);
 }
 
+/* Once a hash field has an expiry, all DUMP payloads have the version of Valkey 9. */
+static void plan_build_note_rdb_format(
+    struct plan *plan, const struct model *model, int to, int from)
+{
+    static const char risk[] = "has rdb-format valkey";
+    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
+    if (strcmp(source->settings.values[SETTING_RDB_FORMAT], "valkey") == 0 &&
+        !model_version_reads(target->figures.version, "valkey 9.0") &&
+        strstr(plan->notes, risk) == NULL)
+        plan_note(plan,
+            "warning: %s %s, which %s (%s) can't read. If any hash field has an expiry, no key can "
+            "be moved until you run CONFIG SET rdb-format redis on the source",
+            finding_node_name(model, from).text, risk, finding_node_name(model, to).text,
+            target->figures.version);
+}
+
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -466,6 +482,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         plan_note_unsaved(plan, model, move.to, move.from);
         plan_build_note_older_target(plan, model, move.to, move.from);
+        plan_build_note_rdb_format(plan, model, move.to, move.from);
     }
 }
 

@@ -182,6 +182,20 @@ Test(console_rebalance, a_shard_is_not_emptied_while_an_older_replica_is_down, V
     cr_expect(rebalance(NULL, "7001=0", NULL), "%s", error.text);
 }
 
+Test(console_rebalance, the_plan_warns_if_the_target_cannot_read_the_rdb_format, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    set_version(7001, "slotd 1.0.0");
+    setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("rdb-format"),
+        BYTES("valkey"));
+    set_version(7002, "valkey 9.1.2");
+    cr_assert(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    cr_expect_null(strstr(plan.notes, "rdb-format"), "%s", plan.notes);
+    set_version(7002, "redis 8.6.2");
+    cr_assert(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "7001 has rdb-format valkey, which 7002");
+}
+
 /* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
 Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_cannot_read)
 {
