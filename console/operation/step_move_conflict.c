@@ -16,6 +16,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -253,6 +254,31 @@ void step_move_conflict(struct moving_slot *slot)
 
 /* --- keys that the target has refused --- */
 
+/* The target has refused the RDB version of the payloads. Clients may have created keys there, so
+ * the slot can't just be closed. A failover must be avoided, too: a replica that doesn't know of the
+ * move may delete these keys when it is promoted. */
+static void step_conflict_advise_on_version(
+    const struct operation *operation, char *text, size_t size)
+{
+    const struct model *model = operation->options.model;
+    const char *source = step_node_name(operation, operation->move->source),
+               *target = step_node_name(operation, operation->move->target);
+    int index = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
+    if (index != MODEL_NOBODY &&
+        strcmp(model->nodes[index]->settings.values[SETTING_RDB_FORMAT], "valkey") == 0)
+        snprintf(text, size,
+            "%s can't read the data format of %s. To finish or undo the move, first run CONFIG SET "
+            "rdb-format redis on %s; change it back after the move",
+            target, source, source);
+    else
+        snprintf(text, size,
+            "%s can't read the data format of %s. To finish or undo the move, first stop the "
+            "target's replicas and then the target, each with SHUTDOWN SAVE. Start them from their "
+            "files in reverse order, with a server that reads the data of both nodes: a newer "
+            "version, or slotd",
+            target, source);
+}
+
 /* Other errors, such as a wrong password or a lack of memory, aren't caused by these keys. */
 static void step_conflict_end_refused(struct moving_slot *slot)
 {
@@ -267,7 +293,11 @@ static void step_conflict_end_refused(struct moving_slot *slot)
             "until you %s, or save such keys elsewhere and delete them",
             step_node_name(operation, operation->move->target), (int)slot->conflict.len,
             slot->conflict.data, more, reason.len > 0 ? reason.data : "Bad data format",
-            reason.len > 0 ? "change these values" : "load a module for these values on that node");
+            reason.len > 0
+                ? "change these values"
+                : "make them readable (with a module, a newer server or another rdb-format)");
+    else if (strstr(slot->failure, "DUMP payload version") != NULL)
+        step_conflict_advise_on_version(operation, text, sizeof text);
     else
         memcpy(text, slot->failure, sizeof text);
     step_move_slot_give_up(slot, text);

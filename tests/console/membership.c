@@ -401,3 +401,35 @@ Test(console_membership, replace_warns_of_older_replicas_before_it_asks, VARIANT
         slotctl_output);
     cr_expect(slotctl_printed("elected without keys"), "%s", slotctl_output);
 }
+
+/* Follows the advice of the error. Valkey would delete the new key if the replica were promoted. */
+Test(console_membership, a_move_to_an_older_server_is_finished_after_its_upgrade, LONG_TEST)
+{
+    const char *valkey = node_find_peer("valkey");
+    setenv("SERVER", valkey, 1);
+    struct cluster *cluster = start_cluster();
+    struct node *source = cluster->nodes[0], *old[2];
+    int port = node_port(source);
+    for (int i = 0; i < 2; i++)
+        cluster_meet_node(cluster, old[i] = cluster_add_node(cluster, "redis-server"));
+    node_expect(old[1], "OK", "CLUSTER REPLICATE %s", node_id(old[0]));
+    wait_until(30000, node_in_sync(old[1], old[0]));
+    node_expect(source, "OK", "SET {b}old 1");
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range %u", port, node_port(old[0]),
+                     slot_of_key(BYTES("b"))),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("first stop the target's replicas"), "%s", slotctl_output);
+    node_expect(old[0], "OK", "ASKING");
+    node_expect(old[0], "OK", "SET {b}new 2");
+    for (int i = 1; i >= 0; i--) {
+        node_try(old[i], "SHUTDOWN SAVE");
+        node_wait_exit(old[i], 20000);
+    }
+    for (int i = 0; i < 2; i++) {
+        node_set_program(old[i], valkey);
+        node_restart(old[i]);
+    }
+    cluster_wait_ok(cluster, 30000);
+    cr_assert_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    node_expect(old[0], "[1, 2]", "MGET {b}old {b}new");
+}
