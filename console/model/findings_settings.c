@@ -68,9 +68,37 @@ static void findings_find_other_settings(
     }
 }
 
+/* After a failover to a newer server, an older replica stays connected by a partial sync. A replica
+ * that is disconnected has a finding of its own. */
+static bool findings_find_older_replicas(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (primary == MODEL_NOBODY || !finding_has_figures(node) || !node->figures.link_up)
+            continue;
+        const char *own = node->figures.version, *its = model->nodes[primary]->figures.version;
+        if (model_version_reads(own, its) || model_version_adapts_sync(its, own))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "replica %s (%s) may be unable to read the RDB format of its primary %s (%s): its next "
+            "full sync could leave it without keys",
+            finding_node_name(model, i).text, own, finding_node_name(model, primary).text, its);
+        finding->severity = FINDING_WARNING;
+        finding->clients = "a failover to this replica could then lose the keys of its shard";
+        finding_advise(finding, "upgrade it to the server that its primary runs, or replace it");
+        recovery_advise_backup_first(finding, model, primary);
+        return true;
+    }
+    return false;
+}
+
 static void findings_find_other_versions(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
+    if (findings_find_older_replicas(row, model, findings))
+        return;
     struct finding *finding =
         findings_compare_nodes(findings, row, model, "the version", findings_get_version, 0);
     if (finding == NULL)

@@ -10,6 +10,7 @@
 #include "console/model/permission.h"
 #include "console/model/ping_sample.h"
 #include "console/operation/plan.h"
+#include "tests/support/choice.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -322,6 +323,26 @@ Test(console_findings, say_whether_a_node_without_a_cluster_serves_reads)
     finding = fake_cluster_finding(model, "cluster-state-fail");
     cr_assert_not_null(finding);
     cr_expect_str_eq(finding->text, "7002 is read-only: its cluster_state is fail");
+}
+
+Test(console_findings, a_replica_that_would_fail_a_full_sync_is_a_warning, VARIANT_TEST)
+{
+    static const struct {
+        const char *primary, *replica;
+        enum finding_severity severity;
+    } pairs[] = {
+        { "redis 8.6.2", "redis 7.0.15", FINDING_WARNING },
+        { "redis 7.0.15", "redis 8.6.2", FINDING_NOTE },
+        { "valkey 9.1.2", "valkey 8.1.1", FINDING_NOTE },
+    };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (size_t p = 0; p < sizeof pairs / sizeof *pairs; p++) {
+        strcpy(model->nodes[fake_cluster_find(model, 7001)]->figures.version, pairs[p].primary);
+        strcpy(model->nodes[fake_cluster_find(model, 7005)]->figures.version, pairs[p].replica);
+        fake_cluster_update(model);
+        const struct finding *finding = fake_cluster_finding(model, "versions-differ");
+        cr_expect_eq(finding->severity, pairs[p].severity, "%s", finding->text);
+    }
 }
 
 /* A forced failover loses writes, so the automatic election gets its chance first. */
