@@ -3,16 +3,6 @@
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 
-/* A replica that hasn't been connected since its start counts as too old for an election, unless
- * that check is disabled. */
-static bool majority_may_elect(const struct model_node *replica)
-{
-    bool was_connected =
-        replica->figures_at == 0 || replica->figures.link_up || replica->figures.link_down_for >= 0;
-    return !model_node_is_lost(replica) && !replica->no_failover &&
-           (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
-}
-
 /* The replica that would be elected if the shard is at risk, and otherwise MODEL_NOBODY. */
 static int majority_find_outdated(const struct model *model, int primary)
 {
@@ -22,7 +12,7 @@ static int majority_find_outdated(const struct model *model, int primary)
         return MODEL_NOBODY;
     unsigned count = model_shard_replicas(model, node->shard, replicas);
     for (unsigned r = 0; r < count && elected == MODEL_NOBODY; r++)
-        if (majority_may_elect(model->nodes[replicas[r]]))
+        if (takeover_may_stand(model->nodes[replicas[r]]))
             elected = replicas[r];
     if (elected == MODEL_NOBODY)
         return MODEL_NOBODY;

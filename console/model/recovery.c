@@ -447,7 +447,7 @@ bool recovery_has_candidate(const struct model *model, int primary)
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->replica && node_id_equal(&node->primary, &lost->id) &&
-            !model_node_is_lost(node) && !node->no_failover &&
+            takeover_will_stand(model, node) &&
             recovery_copy_of(model, lost, node) != RECOVERY_NO_COPY)
             return true;
     }
@@ -457,7 +457,8 @@ bool recovery_has_candidate(const struct model *model, int primary)
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery)
 {
     return recovery->has_votes && recovery->replica != MODEL_NOBODY &&
-           recovery->copy != RECOVERY_NO_COPY && !model->nodes[recovery->replica]->no_failover &&
+           recovery->copy != RECOVERY_NO_COPY &&
+           takeover_will_stand(model, model->nodes[recovery->replica]) &&
            recovery->replica == model_best_replica(model, model->nodes[primary]) &&
            !takeover_is_overdue(model, model->nodes[primary]);
 }

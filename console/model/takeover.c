@@ -122,6 +122,28 @@ static int64_t takeover_node_timeout(const struct model *model)
     return longest > 0 ? longest : NODE_TIMEOUT_MS;
 }
 
+/* A replica that hasn't been connected since its start counts as too old for an election, unless
+ * that check is disabled. */
+bool takeover_may_stand(const struct model_node *replica)
+{
+    bool was_connected =
+        replica->figures_at == 0 || replica->figures.link_up || replica->figures.link_down_for >= 0;
+    return !model_node_is_lost(replica) && !replica->no_failover &&
+           (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
+}
+
+bool takeover_will_stand(const struct model *model, const struct model_node *replica)
+{
+    enum { FACTOR = 10, PING_PERIOD_S = 10 }; /* the defaults */
+    const struct model_figures *figures = &replica->figures;
+    int64_t factor = setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, FACTOR);
+    int64_t timeout =
+        setting_number(&replica->settings, SETTING_NODE_TIMEOUT, takeover_node_timeout(model));
+    int64_t age = figures->link_up ? figures->link_idle : figures->link_down_for;
+    double limit = PING_PERIOD_S + ((double)factor + 1) * (double)timeout / 1000;
+    return takeover_may_stand(replica) && (factor == 0 || (double)age <= limit);
+}
+
 bool takeover_is_heard(const struct model *model, const struct model_node *node, int64_t wall)
 {
     if (node->contact < MODEL_NO_ANSWER || node->address.port == 0)

@@ -12,6 +12,10 @@
 bool takeover_can_be_elected(const struct model *model, const struct model_node *primary);
 /* How many more primaries would have to vote for that; 0 or less: none. */
 int takeover_count_missing_votes(const struct model *model, const struct model_node *primary);
+/* False if the replica certainly doesn't start an election by itself. */
+bool takeover_may_stand(const struct model_node *replica);
+/* Whether it probably does: its data is also recent enough for cluster-replica-validity-factor. */
+bool takeover_will_stand(const struct model *model, const struct model_node *replica);
 /* How many milliseconds the node has been lost. If this console has never had an answer from it,
  * this is derived from the newest pong that another node has received. A node that doesn't answer
  * us is never lost for longer than since that pong. */

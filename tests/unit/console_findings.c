@@ -345,6 +345,29 @@ Test(console_findings, a_replica_that_would_fail_a_full_sync_is_a_warning, VARIA
     }
 }
 
+Test(console_findings, no_replica_is_awaited_whose_data_is_too_old_for_an_election, VARIANT_TEST)
+{
+    static const struct {
+        int down_for; /* seconds; -1: it hasn't been connected since its start */
+        const char *factor;
+        bool elected;
+    } cases[] = { { 20, "10", true }, { -1, "10", false }, { 900, "10", false }, { -1, "0", true },
+        { 900, "0", true } };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7001);
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    replica->figures.link_up = false;
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        replica->figures.link_down_for = cases[c].down_for;
+        setting_keep(&replica->settings, BYTES("cluster-replica-validity-factor"),
+            bytes_of(cases[c].factor));
+        fake_cluster_update(model);
+        const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+        cr_expect_eq(strstr(advice, "will take over") != NULL, cases[c].elected, "%s", advice);
+    }
+}
+
 /* A forced failover loses writes, so the automatic election gets its chance first. */
 Test(console_findings, advise_a_forced_failover_only_when_no_election_came)
 {
