@@ -296,12 +296,17 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     bool restarted = owner == node || (seen->is_replica && uptime <= unseen);
     unseen -= restarted ? uptime : 0;
     bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
+    /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
+    bool may_have_loaded = seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
+                           node->figures.keys >= (seen->keys - seen->expires) / 2;
+    const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
+                                        : ", unless clients had deleted them";
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
         format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
-        format_keys(&keys, seen->keys), certain ? "" : ", unless clients had deleted them",
-        finding_node_name(model, index).text, restarted ? "was restarted" : "took over",
+        format_keys(&keys, seen->keys), certain ? "" : doubt, finding_node_name(model, index).text,
+        restarted ? "was restarted" : "took over",
         format_duration(&age, unseen > 1000 ? unseen : 1000));
     return LOST_KEYS_LOST;
 }

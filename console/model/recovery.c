@@ -141,11 +141,12 @@ static bool recovery_was_restarted(
            primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
 }
 
-/* Keys that come from the commands in an append-only file aren't counted as loaded. */
+/* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
+ * have been disabled since. Only slotd still reports it then. */
 bool recovery_started_empty(const struct model_node *node)
 {
     enum model_saving saving = model_node_saving(node);
-    return node->figures.loaded_keys == 0 &&
+    return node->figures.loaded_keys == 0 && node->figures.loaded_offset <= 0 &&
            (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
 }
 

@@ -7,6 +7,7 @@
 #include "console/model/lost_keys.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
+#include "tests/support/choice.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -1292,6 +1293,18 @@ static void take_over(const char *info)
     model->nodes[fake_cluster_find(model, 7004)]->last_seen = successor->last_seen;
     successor->last_seen = (struct model_last_seen){ 0 };
     say(7004, "run_id:c\r\nrole:slave\r\n");
+}
+
+Test(console_recovery, keys_from_an_append_only_file_that_was_disabled_are_not_lost, VARIANT_TEST)
+{
+    static const char info[] = "run_id:b\r\nrdb_last_load_keys_loaded:0\r\n%s\r\n"
+                               "db0:keys=5461,expires=0";
+    struct model_event loss;
+    come_back(scratch_printf(info, "slotd_version:0.1.0\r\nloaded_offset:90000"));
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+    come_back(scratch_printf(info, "redis_version:7.0.15"))->last_seen.saving = MODEL_SAVES_AOF;
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "unless they were loaded"), "%s", loss.text);
 }
 
 Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
