@@ -112,6 +112,20 @@ void plan_failover_note_followers(
                 model->nodes[successor]->figures.version);
 }
 
+/* step_disk.c lets a failover proceed if such a primary has a replica, because it may be urgent. */
+static void plan_failover_note_full_disks(struct plan *plan, const struct model *model)
+{
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (!node->replica && finding_has_figures(node) && !model_node_is_slotd(node) &&
+            model_node_has_disk_error(node))
+            plan_note(plan,
+                "warning: %s reports a disk error. If it can't save its nodes.conf, this failover "
+                "can make it exit. To prevent that, first free some space on its disk",
+                finding_node_name(model, n).text);
+    }
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more, this one may evict keys or delete those of other shards, and an
  * election in another shard may lose keys. */
@@ -195,6 +209,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);
     plan_failover_note_followers(plan, model, primary, replica, MODEL_NOBODY);
+    plan_failover_note_full_disks(plan, model);
     return true;
 }
 

@@ -745,6 +745,20 @@ Test(console_recovery, a_primary_does_not_hand_over_to_a_replica_with_a_full_dis
     }
 }
 
+Test(console_recovery, a_failover_warns_of_a_primary_that_may_exit, VARIANT_TEST)
+{
+    struct plan plan;
+    struct error error;
+    say(7002, "valkey_version:9.1.0\r\nrdb_last_bgsave_status:err\r\n");
+    say(7003, "slotd_version:0.1.0\r\nrdb_last_bgsave_status:err\r\n");
+    cr_assert(
+        plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        "%s", error.text);
+    cr_expect(strstr(plan.notes, "7002 reports a disk error") && !strstr(plan.notes, "7003"), "%s",
+        plan.notes);
+    plan_free(&plan);
+}
+
 Test(console_recovery, a_failover_names_all_nodes_that_cannot_follow_the_new_primary)
 {
     struct plan plan;
