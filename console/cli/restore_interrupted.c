@@ -90,8 +90,11 @@ int restore_continue(struct restore *restore)
             restore->begun_at = json_integer_value(json_object_get(note, "time"));
             cli_print(cli,
                 "continuing an interrupted restore: %s. Keys that were already restored aren't "
-                "overwritten again; to start over, run \"slotctl resume %u --forget\" first\n",
-                restore_missing_rule, entries.items[i].number);
+                "overwritten again; to start over, run \"slotctl resume %u --forget\" first\n"
+                "warning: all other keys of the backup are overwritten, even if clients have "
+                "changed them since the interruption. To keep their current values, run \"slotctl "
+                "resume %u --forget\", and restore with --missing instead of --replace\n",
+                restore_missing_rule, entries.items[i].number, entries.items[i].number);
         }
     }
     operation_file_free_all(&entries);

@@ -332,6 +332,9 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
         }
     }
     load_version(node, 2);
+    cr_expect_eq(slotctl("-p %d --dry-run resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl_printed("even if clients have changed them"),
+        strncmp(command, "restore", 7) == 0, "%s", slotctl_output);
     json_t *resume = slotctl_json(0, "-p %d resume 1 --yes", port);
     node_expect(node, "2", "FCALL version 0");
     cr_expect_eq(count_many(node, 1, "newer"), newer);
