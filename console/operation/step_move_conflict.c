@@ -273,9 +273,9 @@ static void step_conflict_advise_on_version(
     else
         snprintf(text, size,
             "%s can't read the data format of %s. To finish or undo the move, first stop the "
-            "target's replicas and then the target, each with SHUTDOWN SAVE. Start them from their "
-            "files in reverse order, with a server that reads the data of both nodes: a newer "
-            "version, or slotd",
+            "target's replicas and then the target, each with SHUTDOWN SAVE. Start the target and "
+            "then its replicas from their files, with a server that reads the data of both nodes: "
+            "a newer version, or slotd",
             target, source);
 }
 
