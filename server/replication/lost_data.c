@@ -313,6 +313,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     processes->may_have_json =
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
+    processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
@@ -383,6 +384,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int64_t len;
     *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
+    processes->is_replica = false;
     processes->asked[0] = '\0';
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
     bool ok = primary_socket_send(socket, buffer_bytes(&request), error) &&

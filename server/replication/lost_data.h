@@ -35,6 +35,7 @@ struct lost_data_processes {
     char lacking[LOST_DATA_RUN_ID + 1];
     /* The process that was asked last has documents or a JSON module, or has refused INFO. */
     bool may_have_json;
+    bool is_replica;         /* the process that was asked last has a primary of its own */
     bool has_logged_refusal; /* of INFO */
 };
 

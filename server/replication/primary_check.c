@@ -160,6 +160,10 @@ bool primary_check_may_sync(
     if (!lost_data_check(&link->socket, question, &link->processes, &lost, error))
         return false;
     link->must_save = lost != LOST_DATA_NONE;
+    /* Only the node that has replaced it can show whether this replica should take over. */
+    if (link->must_save && link->processes.is_replica && config_is(CONFIG_CLUSTER_ENABLED))
+        return error_set(error, "that node has become a replica, so this replica keeps its data "
+                                "until it knows the new primary");
     if (link->had_empty_snapshot && !link->processes.asked[0])
         return !primary_check_hold_back_without_info(link, error);
     if (lost == LOST_DATA_NONE || lost == LOST_DATA_LATE || !config_is(CONFIG_CLUSTER_ENABLED)) {

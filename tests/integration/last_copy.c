@@ -1100,9 +1100,8 @@ static void restart_with_empty_disk(struct node *node)
 
 /* The primary and one replica lose their data. The other replica is late, so the primary accepts a
  * write, and the first replica copies it. */
-static struct cluster *serve_without_data(const char *config)
+static void lose_two_of_three_copies(struct cluster *cluster)
 {
-    struct cluster *cluster = cluster_start(1, 2, "%s%s", long_timeout, config);
     struct node *primary = cluster->nodes[0], *late = cluster->nodes[1], *copy = cluster->nodes[2];
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(late, primary));
@@ -1114,6 +1113,12 @@ static struct cluster *serve_without_data(const char *config)
     restart_with_empty_disk(copy);
     wait_until(20000, strcmp(node_text(primary, "SET new v"), "OK") == 0);
     wait_until(20000, node_in_sync(copy, primary));
+}
+
+static struct cluster *serve_without_data(const char *config)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%s%s", long_timeout, config);
+    lose_two_of_three_copies(cluster);
     return cluster;
 }
 
@@ -1160,6 +1165,22 @@ Test(last_copy, elected_copy_of_an_empty_primary_is_replaced_by_the_old_data, CA
     wait_until(20000, strcmp(node_text(copy, "CLUSTER FAILOVER"), "OK") == 0);
     wait_until(20000, node_has_role(copy, "master"));
     node_resume(late);
+    wait_until(20000, node_has_role(late, "master"));
+    cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
+}
+
+/* The replica reconnects to its former primary before it hears of the failover on the bus. */
+Test(last_copy, replica_does_not_copy_a_former_primary_that_follows_an_empty_node, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%senable-debug-command yes\n", long_timeout);
+    struct node *former = cluster->nodes[0], *late = cluster->nodes[1], *copy = cluster->nodes[2];
+    node_expect(late, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
+    lose_two_of_three_copies(cluster);
+    wait_until(20000, strcmp(node_text(copy, "CLUSTER FAILOVER"), "OK") == 0);
+    wait_until(20000, node_has_role(copy, "master") && node_in_sync(former, copy));
+    node_resume(late);
+    wait_until(20000, node_log_has(late, "that node has become a replica"));
+    node_expect(late, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
     wait_until(20000, node_has_role(late, "master"));
     cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
 }
