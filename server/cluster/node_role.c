@@ -174,11 +174,28 @@ void node_role_log_empty(struct cluster *cluster, const struct cluster_node *own
         node_label(owner).text);
 }
 
+/* If this node's primary has become a replica itself, this node follows that one's primary. Its
+ * shard ID tells whether the data here is still a copy, so this node waits for a missing one. */
+static void node_role_leave_chain(struct cluster *cluster)
+{
+    struct cluster_node *myself = cluster->myself, *primary = myself->primary;
+    struct cluster_node *next = primary != NULL ? primary->primary : NULL;
+    if (next == NULL || next == myself ||
+        (!node_id_equal(&next->shard_id, &myself->shard_id) &&
+            node_role_awaits_shard(cluster, next)))
+        return;
+    cluster_log(cluster, LOG_NOTICE,
+        "I'm a sub-replica! Reconfiguring myself from %s to grandmaster %s",
+        node_label(primary).text, node_label(next).text);
+    node_role_become_replica(cluster, next);
+}
+
 void node_role_tick(struct cluster *cluster)
 {
     struct node_role *role = &cluster->role;
     for (size_t i = 0; i < cluster->nodes.count; i++)
         node_role_follow_successor(cluster, cluster->nodes.items[i]);
+    node_role_leave_chain(cluster);
     if (role->announce_time == 0 || cluster->now < role->announce_time)
         return;
     role->announce_time = 0;
@@ -275,18 +292,6 @@ static void node_role_mark_replica(struct cluster *cluster, struct cluster_node 
     if (primary != NULL)
         slot_moves_follow(cluster, node, primary);
     cluster_changed_saved(cluster);
-}
-
-/* If this node's primary has become a replica itself, this node follows that one's primary. */
-static void node_role_leave_chain(struct cluster *cluster)
-{
-    struct cluster_node *myself = cluster->myself, *primary = myself->primary;
-    if (primary == NULL || primary->primary == NULL || primary->primary == myself)
-        return;
-    cluster_log(cluster, LOG_NOTICE,
-        "I'm a sub-replica! Reconfiguring myself from %s to grandmaster %s",
-        node_label(primary).text, node_label(primary->primary).text);
-    node_role_become_replica(cluster, primary->primary);
 }
 
 /* A primary that is importing its first slot has no slot to lose to its successor. Unlike a replica

@@ -1051,6 +1051,30 @@ Test(cluster_state, a_replica_has_no_data_of_the_shard_that_its_primary_has_move
     sim_free(sim);
 }
 
+/* Node 6 hears from its former primary that it is a replica of node 3, whose shard it doesn't know. */
+Test(cluster_state, a_replica_keeps_its_data_if_its_primary_follows_an_unknown_successor)
+{
+    struct sim *sim = sim_create_formed(7, 3, 16);
+    sim_kill(sim, 6);
+    take_over(sim, 3);
+    sim_set_keys(sim, 6, 5, true);
+    sim_cut(sim, 3, 6, true);
+    sim_start(sim, 6);
+    struct cluster_node *seen = sim_node_seen_by(sim, 6, 3);
+    node_set_primary(seen, NULL);
+    seen->flags = (seen->flags & ~(unsigned)NODE_REPLICA) | NODE_PRIMARY;
+    seen->shard_id = seen->id;
+    for (int ms = 0; ms < 2000; ms++) {
+        if (ms == 1000)
+            sim_heal(sim);
+        sim_run(sim, 1);
+        cr_assert(has_data(sim, 6), "after %d ms", ms);
+    }
+    cr_assert(sim_run_until_settled(sim, TIMEOUT), "%s", sim_reason(sim));
+    cr_expect_eq(sim_cluster(sim, 6)->myself->primary, seen);
+    sim_free(sim);
+}
+
 /* Node 3 replaces node 0. Its sibling, node 6, moves to another shard, takes over there, gets a
  * slot of node 0, and fails. Node 0 hears of all that from the other primaries first. */
 Test(cluster_state, a_former_replica_that_leads_another_shard_is_not_the_successor)
