@@ -166,6 +166,8 @@ static void bus_thread_report_primary_link(const struct cluster_view *view)
 
 static void bus_thread_publish_view(void)
 {
+    if (cluster_is_ok(bus_thread.cluster) && cluster_lease_end(bus_thread.cluster) != INT64_MAX)
+        bus_thread_report_lease(); /* before the first write to newly acquired slots */
     bool has_role = !cluster_is_primary(bus_thread.cluster) || bus_thread_lead();
     struct cluster_view *view = cluster_view_create(bus_thread.cluster, bus_thread.view);
     int64_t step = clock_unix_ms() - bus_thread_now();

@@ -42,6 +42,7 @@
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/epoch.h"
 #include "server/cluster/outgoing.h"
+#include "server/cluster/vote.h"
 
 #include <inttypes.h>
 
@@ -275,6 +276,7 @@ static void election_win(struct cluster *cluster)
     cluster_log(cluster, LOG_NOTICE, "configEpoch set to %" PRIu64 " after successful failover",
         myself->config_epoch);
     election_take_over(cluster);
+    lease_elected(cluster, cluster->election.start_time + VOTE_EXCLUSIVE_MS);
 }
 
 static void election_continue(
@@ -337,9 +339,7 @@ void election_vote_received(struct cluster *cluster, struct cluster_node *voter,
         return;
     voter->vote_epoch = election->epoch;
     election->votes++;
-    /* With enough of these votes this node has a lease, too. */
-    voter->objects = false;
-    lease_ping_answered(cluster, voter, election->start_time, false);
+    voter->objects = false; /* see lease_flags_received */
 }
 
 void election_promise(struct cluster *cluster)

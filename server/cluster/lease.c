@@ -23,6 +23,9 @@
  * message; so it may have to be asked more than once.) A primary without a replica that could
  * replace it need not care.
  *
+ * The winner of an election has a lease for only as long as the votes exclude a manual failover to
+ * another replica (vote.h). After that it needs answers to PINGs that have announced its victory.
+ *
  * A redis-server keeps reporting a primary as failed for up to two node timeouts after it is back.
  * So if a majority answers, but some of them object, the primary asks its replicas instead: each
  * promises not to stand for election for a node timeout. Then no replica can be elected, and the
@@ -108,12 +111,19 @@ static bool lease_is_asked(const struct cluster *cluster, const struct cluster_n
 static void lease_ask(struct cluster *cluster)
 {
     cluster->lease.doubted = cluster->now;
+    cluster->lease.elected_until = 0;
     cluster->lease.is_outdated = true;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
         if (lease_is_asked(cluster, node))
             outgoing_ping(cluster, node->link, MESSAGE_PING);
     }
+}
+
+void lease_elected(struct cluster *cluster, int64_t until)
+{
+    lease_ask(cluster);
+    cluster->lease.elected_until = until;
 }
 
 void lease_doubt(struct cluster *cluster)
@@ -251,6 +261,8 @@ static void lease_find_end(struct cluster *cluster)
         end = 0;
     if (end != 0 && end != INT64_MAX)
         end += cluster->config.node_timeout;
+    if (end < lease->elected_until)
+        end = lease->elected_until;
     if (end < cluster->now) /* it has ended before, or is given up now */
         end = lease->end < cluster->now ? lease->end : cluster->now;
     lease->end = end;

@@ -13,6 +13,7 @@ struct cluster;
 struct lease {
     int64_t end;            /* INT64_MAX: no other node votes, so none has to be asked */
     int64_t doubted;        /* answers to PINGs that were sent before this time do not count */
+    int64_t elected_until;  /* it lasts at least until then, because of an election */
     int64_t lost;           /* when the lease was lost; 0: it is held */
     int64_t majority;       /* when a majority began to answer; 0: none does */
     uint64_t contest_epoch; /* of the last election against this node that it has heard of */
@@ -33,6 +34,8 @@ void lease_flags_received(
 /* A majority has decided that this node has failed, or votes may be given to a replica of it: asks
  * the other primaries, and takes no write until a majority has answered. */
 void lease_doubt(struct cluster *cluster);
+/* This node has won an election, and no other replica can have been elected before `until`. */
+void lease_elected(struct cluster *cluster, int64_t until);
 /* A replica of this node asks for votes. */
 void lease_contested(struct cluster *cluster, const struct message *message);
 /* A PING of that node is answered now. */

@@ -26,10 +26,6 @@
 
 #include <inttypes.h>
 
-/* A manual failover does not wait for another election to end, but two that begin at the same
- * moment must not both be won. */
-enum { BY_HAND_MS = 1000 };
-
 bool vote_is_pending(const struct cluster *cluster, const struct cluster_node *primary)
 {
     return primary->voted_time != 0 && primary->voted_epoch > primary->config_epoch &&
@@ -78,7 +74,7 @@ static bool vote_is_granted(
         return vote_deny(cluster, candidate, "its primary is up");
     if (!by_hand && lease_is_granted(cluster, primary))
         return vote_deny(cluster, candidate, "its primary may still accept writes");
-    bool is_over = by_hand && cluster->now - primary->voted_time >= BY_HAND_MS;
+    bool is_over = by_hand && cluster->now - primary->voted_time >= VOTE_EXCLUSIVE_MS;
     bool had_last_vote = candidate->granted_epoch == primary->voted_epoch;
     if (!again && !had_last_vote && !is_over && vote_is_pending(cluster, primary))
         return vote_deny(cluster, candidate, "already voted for another replica of its primary");

@@ -7,6 +7,10 @@
 
 struct cluster;
 
+/* For this long after a vote, no other replica of the same primary gets one. A manual failover waits
+ * no longer for another election to end, but two that begin together must not both be won. */
+enum { VOTE_EXCLUSIVE_MS = 1000 };
+
 /* A replica asks for a vote (AUTH_REQUEST): answers with AUTH_ACK, or logs why not. */
 void vote_requested(
     struct cluster *cluster, struct cluster_node *candidate, const struct message *message);

@@ -704,6 +704,34 @@ Test(cluster_state, writes_stay_paused_when_a_manual_failover_is_requested_again
     sim_free(sim);
 }
 
+/* The first candidate is stopped with the votes on their way, or just after it has counted them. */
+Test(cluster_state, a_stalled_candidate_takes_no_write_after_another_has_been_elected)
+{
+    for (int has_won = 0; has_won <= 1; has_won++) {
+        struct sim *sim = sim_create_formed(7, 3, 20);
+        unsigned first = 3, second = 6;
+        sim_run(sim, 2000);
+        fail_over(sim, first, CLUSTER_FAILOVER_PLAIN);
+        while (sim_node_seen_by(sim, 1, first)->granted_epoch == 0 ||
+               sim_node_seen_by(sim, 2, first)->granted_epoch == 0)
+            sim_run(sim, 1);
+        for (unsigned other = 0; other < 7; other++)
+            sim_cut(sim, first, other, true);
+        cr_assert_not(sim_owns_slots(sim, first));
+        cr_assert(!has_won || sim_run_until(sim, node_leads, &first, 100));
+        sim_pause(sim, first);
+        sim_cut(sim, second, first, true);
+        fail_over(sim, second, CLUSTER_FAILOVER_PLAIN);
+        cr_assert(sim_run_until(sim, node_leads, &second, 2000));
+        sim_resume(sim, first);
+        sim_run(sim, 500);
+        sim_heal(sim);
+        cr_assert(sim_run_until_settled(sim, 30000), "%s", sim_reason(sim));
+        cr_expect_eq(sim_doubled(sim), 0, "has_won: %d", has_won);
+        sim_free(sim);
+    }
+}
+
 /* A replica that can't save nodes.conf declines. */
 Test(cluster_state, shutdown_failover_asks_the_next_replica_if_one_declines)
 {
