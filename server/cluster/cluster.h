@@ -76,8 +76,9 @@ struct cluster_replication {
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
     bool has_unique_data; /* a replica: it may have data that its primary can't store */
-    unsigned
-        replicas; /* a primary: those that have sent PSYNC on a connection that is still open */
+    /* A primary: the replicas that have sent PSYNC on a connection that is still open, and those of
+     * them that have loaded its data. */
+    unsigned replicas, online_replicas;
 };
 
 /* What a primary that this node is to follow has, as seen from here. */

@@ -96,12 +96,29 @@ void manual_failover_invited(
     manual_failover_begin(cluster, false);
 }
 
+/* The offset stays at 0 until a primary has a replica or an append-only file. A replica of Redis or
+ * Valkey only compares offsets, so it would then take over before its first synchronization. */
+static bool manual_failover_may_be_empty(
+    const struct cluster *cluster, const struct cluster_node *replica)
+{
+    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
+    return replica->offset == 0 && replication.offset == 0 &&
+           replication.online_replicas < cluster->myself->replica_count &&
+           cluster->host.count_all_keys(cluster->host.context) > 0;
+}
+
 /* After a second request, from the same replica or another, writes stay paused: the last offset may
  * be on its way already. */
 void manual_failover_requested(struct cluster *cluster, struct cluster_node *replica)
 {
     if (!node_is_primary(cluster->myself) || replica->primary != cluster->myself)
         return;
+    if (manual_failover_may_be_empty(cluster, replica)) {
+        cluster_log(cluster, LOG_WARNING,
+            "Manual failover refused: replica %s may not have completed its first synchronization",
+            node_label(replica).text);
+        return;
+    }
     cluster->manual_failover.deadline = cluster->now + TIMEOUT;
     cluster->manual_failover.replica = replica;
     cluster_log(

@@ -37,6 +37,22 @@ Test(last_copy, new_replica_cannot_take_over_before_it_is_in_sync)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* Redis only compares the offsets, so its primary has to refuse. */
+Test(last_copy, new_redis_replica_cannot_take_over_before_it_is_in_sync, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 60\n");
+    struct node *primary = cluster->nodes[0], *empty = cluster_add_node(cluster, "redis-server");
+    cluster_fill(cluster, "k", KEYS);
+    cluster_meet_node(cluster, empty);
+    node_expect(empty, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    for (int i = 0; i < 3; i++)
+        wait_until(20000, cluster_sees(cluster->nodes[i], empty, "slave"));
+    node_expect(empty, "OK", "CLUSTER FAILOVER");
+    wait_until(
+        20000, node_log_has(primary, "Manual failover refused") || node_has_role(empty, "master"));
+    cr_expect(node_has_role(empty, "slave"));
+}
+
 /* The full sync can't succeed, as the primary wants a password that the replica does not have. */
 static struct node *add_replica_that_cannot_sync(struct cluster *cluster, struct node *primary)
 {
