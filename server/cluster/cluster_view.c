@@ -135,6 +135,7 @@ struct cluster_view *cluster_view_create(
     view->myself = cluster_view_index_of(cluster, cluster->myself);
     if (node_is_primary(cluster->myself))
         view->leftovers = cluster->slots.leftovers;
+    view->awaits_successor = node_role_awaits_successor(cluster);
     view->ok = cluster->health.ok;
     view->allow_reads_when_down = cluster->config.allow_reads_when_down;
     view->require_full_coverage = cluster->config.require_full_coverage;

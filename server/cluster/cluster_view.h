@@ -45,6 +45,7 @@ struct cluster_view {
     uint64_t slots_version;       /* grows with each change of these three */
     const uint64_t *page_changes; /* by slot / SLOT_PAGE: grows with each change in that page */
     struct slot_set leftovers;    /* see ownership.c; a replica has none */
+    bool awaits_successor;        /* see node_role_awaits_successor() */
     bool ok;
     bool allow_reads_when_down, require_full_coverage;
     uint64_t current_epoch;

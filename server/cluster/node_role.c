@@ -117,6 +117,18 @@ struct cluster_node *node_role_find_successor(const struct cluster *cluster)
     return best != NULL && !node_role_awaits_shard(cluster, best) ? best : NULL;
 }
 
+bool node_role_awaits_successor(const struct cluster *cluster)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    for (size_t i = 0; primary != NULL && primary->slot_count == 0 && i < cluster->nodes.count;
+         i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node->succeeds && node_votes(node) && node_role_awaits_shard(cluster, node))
+            return true;
+    }
+    return false;
+}
+
 void node_role_follow_successor(struct cluster *cluster, const struct cluster_node *sender)
 {
     if (sender->succeeded_time == 0 || node_shard_primary(cluster->myself)->slot_count > 0)

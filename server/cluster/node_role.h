@@ -29,6 +29,9 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
 /* The primary that has replaced that of this node's shard. NULL: there is none, or it is not known
  * yet which of several it is. */
 struct cluster_node *node_role_find_successor(const struct cluster *cluster);
+/* Whether this is a replica whose primary has lost its slots to a node that it will probably follow
+ * once it knows that node's shard ID, or has given up waiting for it. */
+bool node_role_awaits_successor(const struct cluster *cluster);
 /* After a PING or PONG, which may have shown who the successor is, and after the wait for one:
  * follows that node if the primary of this node's shard has no slots left. */
 void node_role_follow_successor(struct cluster *cluster, const struct cluster_node *sender);

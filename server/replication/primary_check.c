@@ -104,6 +104,14 @@ static bool primary_check_is_replaceable(const struct primary_link *link)
     return has_slots || (imports && has_keys);
 }
 
+static bool primary_check_awaits_successor(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool awaits = view->awaits_successor;
+    current_view_release(view);
+    return awaits;
+}
+
 /* The primary lacks data, and `why` says so. is_new: this process was not known to. Returns whether
  * synchronization still has to wait. */
 static bool primary_check_hold_back(
@@ -116,7 +124,8 @@ static bool primary_check_hold_back(
     }
     if (!primary_check_is_replaceable(link)) {
         primary_link_set_lost_data(link->target.generation, false);
-        return now - link->doubted_ms < BUS_NEWS_MS;
+        return now - link->doubted_ms < BUS_NEWS_MS ||
+               (primary_check_awaits_successor() && !primary_check_has_waited(link, now));
     }
     bool waits = !primary_check_has_waited(link, now);
     if (waits && lost != link->doubt)

@@ -1201,6 +1201,32 @@ Test(last_copy, replica_does_not_copy_a_former_primary_that_follows_an_empty_nod
     cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
 }
 
+/* The successor is down, so the replica waits for its shard ID, and meanwhile connects to the former
+ * primary. */
+Test(
+    last_copy, replica_does_not_copy_an_empty_former_primary_while_the_successor_is_down, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\nappendonly yes\n");
+    struct node *former = cluster->nodes[0], *late = cluster->nodes[3],
+                *successor = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, successor);
+    node_expect(successor, "OK", "CLUSTER REPLICATE %s", node_id(former));
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(late, former) && node_in_sync(successor, former));
+    wait_until(20000, cluster_sees(late, successor, "slave"));
+    wait_until(20000, node_info_is(late, "aof_rewrite_scheduled", "0") &&
+                          node_info_is(late, "aof_rewrite_in_progress", "0"));
+    node_kill(late);
+    node_kill(former);
+    wait_until(20000, cluster_sees(cluster->nodes[1], successor, "master"));
+    node_pause(successor);
+    node_restart(late);
+    restart_with_empty_disk(former);
+    wait_until(20000, node_info_number(late, "master_port") == node_port(successor));
+    cr_expect_eq(count_copies(late), 0);
+    cr_expect_gt(node_integer(late, "DBSIZE"), 0);
+}
+
 /* The successor's data is still provisional, but that of the replica that has followed it isn't. */
 Test(last_copy, outdated_replica_does_not_replace_a_primary_with_provisional_data, CASE_TEST)
 {
