@@ -1,6 +1,7 @@
 /* What the files that make plans share: adding nodes, steps and moves of slots. */
 #include "console/operation/plan_build.h"
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/build.h"
 #include "console/model/capacity.h"
@@ -427,7 +428,7 @@ static void plan_build_note_json(struct plan *plan, const struct model *model)
 void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from)
 {
     char note[400];
-    snprintf(note, sizeof note,
+    text_print(note, sizeof note,
         "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. To "
         "prevent that, enable appendonly on it first",
         finding_node_name(model, to).text);
@@ -454,14 +455,19 @@ static void plan_build_note_older_target(
 }
 
 /* Once a hash field has an expiry, all DUMP payloads have the version of Valkey 9. */
+static bool plan_build_lacks_rdb_format(
+    const struct model_node *node, const struct model_node *source)
+{
+    return strcmp(source->settings.values[SETTING_RDB_FORMAT], "valkey") == 0 &&
+           !model_version_reads(node->figures.version, "valkey 9.0");
+}
+
 static void plan_build_note_rdb_format(
     struct plan *plan, const struct model *model, int to, int from)
 {
     static const char risk[] = "has rdb-format valkey";
     const struct model_node *target = model->nodes[to], *source = model->nodes[from];
-    if (strcmp(source->settings.values[SETTING_RDB_FORMAT], "valkey") == 0 &&
-        !model_version_reads(target->figures.version, "valkey 9.0") &&
-        strstr(plan->notes, risk) == NULL)
+    if (plan_build_lacks_rdb_format(target, source) && strstr(plan->notes, risk) == NULL)
         plan_note(plan,
             "warning: %s %s, which %s (%s) can't read. If any hash field has an expiry, no key can "
             "be moved until you run CONFIG SET rdb-format redis on the source",
@@ -586,6 +592,38 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
     return true;
 }
 
+static bool plan_build_reads_payloads(
+    const struct model_node *node, const struct model_node *source)
+{
+    return model_version_reads(node->figures.version, source->figures.version) &&
+           !plan_build_lacks_rdb_format(node, source);
+}
+
+/* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
+ * stops the move, but a replica skips them, and still appears to be in sync. */
+static bool plan_build_check_receivers(
+    const struct model *model, const struct plan_build_move *move, struct error *error)
+{
+    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (plan_primary_of(model, n) != move->to)
+            continue;
+        if (capacity_lacks_database(node, source))
+            return capacity_fail(model, n, move->from, error);
+        if (plan_build_reads_payloads(target, source) && !plan_build_reads_payloads(node, source))
+            return error_set(error,
+                "replica %s (%s) may be unable to read the keys that its primary %s would receive "
+                "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
+                "replica first",
+                finding_node_name(model, n).text, node->figures.version,
+                finding_node_name(model, move->to).text, finding_node_name(model, move->from).text,
+                source->figures.version,
+                plan_build_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
+    }
+    return true;
+}
+
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
@@ -593,7 +631,8 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
-            (!move.step->resumed && !plan_build_check_followers(plan, model, &move, error))) {
+            (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
+                                        !plan_build_check_receivers(model, &move, error)))) {
             plan_free(plan);
             return false;
         }
@@ -604,13 +643,6 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
                 "%s has a copy of some of these slots that may be outdated; slotctl check shows "
                 "how to merge or discard it",
                 finding_node_name(model, to).text);
-        }
-        for (int n = 0; !move.step->resumed && n < (int)model->node_count; n++) {
-            if (plan_primary_of(model, n) == to &&
-                capacity_lacks_database(model->nodes[n], model->nodes[from])) {
-                plan_free(plan);
-                return capacity_fail(model, n, from, error);
-            }
         }
     }
     return true;

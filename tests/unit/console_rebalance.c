@@ -196,6 +196,20 @@ Test(console_rebalance, the_plan_warns_if_the_target_cannot_read_the_rdb_format,
     expect_plan_text_with(&plan, "7001 has rdb-format valkey, which 7002");
 }
 
+Test(console_rebalance, no_keys_move_to_a_shard_whose_replica_cannot_read_them)
+{
+    new_cluster("0-5460", "10923-16383");
+    for (int port = 7001; port <= 7005; port++)
+        set_version(port, port == 7004 ? "valkey 8.1.1" : "valkey 9.1.2");
+    expect_plan_refused(rebalance(NULL, "7002=0.5", NULL), &error, "replica 7004 (valkey 8.1.1)");
+    cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    set_version(7002, "slotd 1.0.0");
+    cr_expect(rebalance(NULL, "7002=0.5", NULL), "%s", error.text);
+    setting_keep(&model->nodes[fake_cluster_find(model, 7002)]->settings, BYTES("rdb-format"),
+        BYTES("valkey"));
+    expect_plan_refused(rebalance(NULL, "7002=0.5", NULL), &error, "with rdb-format valkey");
+}
+
 /* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
 Test(console_rebalance, no_replica_migrates_to_a_new_primary_whose_data_it_cannot_read)
 {
