@@ -300,13 +300,38 @@ static void findings_find_incomplete(
         if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||
             capacity_lacks_database(node, model->nodes[primary]))
             continue; /* has its own finding; it couldn't load the copy that this repair makes */
-        finding_set_repair(finding_add(findings, row, model, i,
-                               "replica %s is missing %s of the %s of its primary %s: if it takes "
-                               "over, they are lost",
-                               finding_node_name(model, i).text, format_count(&missing, count),
-                               format_keys(&all, model->nodes[primary]->figures.keys),
-                               finding_node_name(model, primary).text),
-            model, REPAIR_COPY, MODEL_NOBODY);
+        const struct model_figures *its = &model->nodes[primary]->figures;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "replica %s is missing %s of the %s of its primary %s: if it takes over, they are lost",
+            finding_node_name(model, i).text, format_count(&missing, count),
+            format_keys(&all, its->keys), finding_node_name(model, primary).text);
+        if (model_version_reads(node->figures.version, its->version))
+            finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
+        else
+            finding_advise(finding,
+                "upgrade it, and then run slotctl fix replica-incomplete, or replace it: %s may be "
+                "unable to load a full copy from %s",
+                node->figures.version, its->version);
+    }
+}
+
+/* This is what remains after an incomplete replica has taken over. */
+static void findings_find_surplus(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct format keys;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int64_t count = model_surplus_keys(model, model->nodes[i]);
+        if (count == 0 || replica_json_is_only_copy(model, i))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "replica %s has %s more than its primary %s: one of them has skipped writes",
+            finding_node_name(model, i).text, format_keys(&keys, count),
+            finding_node_name(model, model_find_id(model, &model->nodes[i]->primary)).text);
+        finding_advise(finding,
+            "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
+            "keys. "
+            "If clients miss keys, slotctl restore FILE --missing brings them back");
     }
 }
 
@@ -469,6 +494,8 @@ const struct finding_row findings_of_replicas[] = {
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "replica-incomplete", FINDING_WARNING, INCOMPLETE_MS, findings_find_incomplete,
         "missing keys, if they read from replicas", FINDING_AT_NODE },
+    { "replica-has-more-keys", FINDING_WARNING, INCOMPLETE_MS, findings_find_surplus,
+        "keys may be missing", FINDING_AT_NODE },
     { "replica-too-small", FINDING_WARNING, 0, findings_find_too_small,
         "missing keys after a failover", FINDING_AT_NODE },
     { "replica-without-json", FINDING_WARNING, 0, findings_find_without_json,

@@ -506,8 +506,8 @@ static bool guard_check_hand_over(
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||
            error_set(error,
-               "%s would be lost: %s is missing them, although it has received all writes. Run "
-               "slotctl fix replica-incomplete first to copy them",
+               "%s would be lost: %s is missing them, although it has received all writes. "
+               "slotctl check shows how to copy them",
                format_keys(&keys, missing), name.text);
 }
 

@@ -130,17 +130,35 @@ int64_t model_missing_between(
     return missing > 0 ? missing : 0;
 }
 
-int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
+/* The figures of the replica's primary; NULL unless the two are connected and can be compared. */
+static const struct model_figures *model_figures_to_compare(
+    const struct model *model, const struct model_node *replica)
 {
     int index = model_find_id(model, &replica->primary);
-    const struct model_figures *own = &replica->figures, *its;
+    const struct model_figures *own = &replica->figures;
     if (!replica->replica || index == MODEL_NOBODY || replica->contact != MODEL_ANSWERED ||
         model->nodes[index]->contact != MODEL_ANSWERED)
-        return 0;
-    its = &model->nodes[index]->figures;
-    if (!own->link_up || own->loading || its->loading || own->keys < 0 || own->evicted > 0)
-        return 0; /* a replica may be allowed to evict keys by itself */
-    return model_missing_between(its, own);
+        return NULL;
+    const struct model_figures *its = &model->nodes[index]->figures;
+    return own->link_up && !own->loading && !its->loading ? its : NULL;
+}
+
+/* A replica may be allowed to evict keys by itself. */
+int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
+{
+    const struct model_figures *its = model_figures_to_compare(model, replica);
+    return its != NULL && replica->figures.evicted <= 0
+               ? model_missing_between(its, &replica->figures)
+               : 0;
+}
+
+/* A primary that has restarted has another replication ID. */
+int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
+{
+    const struct model_figures *its = model_figures_to_compare(model, replica);
+    return its != NULL && strcmp(its->replid, replica->figures.replid) == 0
+               ? model_missing_between(&replica->figures, its)
+               : 0;
 }
 
 /* Until it has synchronized, it has the replication ID of its previous primary. */

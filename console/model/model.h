@@ -162,6 +162,9 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
+/* How many more keys this replica has than its primary, which has not deleted them in the stream.
+ * 0: none, or not known. */
+int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);
 /* Whether the replica gets one full sync after another without ever connecting, and runs a version
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */

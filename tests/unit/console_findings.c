@@ -233,8 +233,30 @@ Test(console_findings, count_the_keys_that_a_replica_lacks)
     cr_assert_not_null(finding);
     cr_expect_not_null(
         strstr(finding->text, "is missing 100 of the 1,000 keys"), "%s", finding->text);
+    cr_expect_eq(finding->repair, REPAIR_COPY);
+    strcpy(its->version, "valkey 9.1.0");
+    strcpy(replica->figures.version, "redis 7.0.15");
+    fake_cluster_update(model);
+    cr_expect_eq(fake_cluster_finding(model, "replica-incomplete")->repair, REPAIR_NONE);
     replica->figures.evicted = 1;
     cr_expect_eq(model_missing_keys(model, replica), 0);
+}
+
+Test(console_findings, count_the_keys_that_only_a_replica_has)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_figures *its = &model->nodes[fake_cluster_find(model, 7001)]->figures,
+                         *own = &model->nodes[fake_cluster_find(model, 7004)]->figures;
+    its->keys = 900;
+    own->keys = 1000;
+    own->offset = its->offset;
+    strcpy(own->replid, its->replid);
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "replica-has-more-keys");
+    cr_assert_not_null(finding);
+    cr_expect_not_null(strstr(finding->text, "has 100 keys more"), "%s", finding->text);
+    its->offset += 700; /* enough to have deleted them */
+    cr_expect_eq(model_surplus_keys(model, model->nodes[fake_cluster_find(model, 7004)]), 0);
 }
 
 Test(console_findings, tell_that_a_replica_may_be_too_old)
