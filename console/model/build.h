@@ -31,6 +31,8 @@ bool model_build_view(
 void model_build_cluster_info(struct model *model, int index, struct bytes info);
 /* Stores what slotd's INFO, or migration_job_summarize, says about atomic slot migrations. */
 void model_build_jobs(struct model_figures *figures, struct bytes text);
+/* Parses an answer to INFO. */
+void model_build_figures(struct model_figures *figures, struct bytes info);
 /* Keeps a node's answer to INFO, and computes its rates. */
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now);
 /* Copies the lines of INFO that model_build_info reads, about a fifth of them. */

@@ -250,7 +250,7 @@ static void build_read_aof(struct bytes info, struct model_figures *figures)
         figures->aof = MODEL_AOF_COMPLETE;
 }
 
-static void build_read_figures(struct bytes info, struct model_figures *figures)
+void model_build_figures(struct model_figures *figures, struct bytes info)
 {
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++) {
         *(int64_t *)((char *)figures + info_numbers[i].offset) =
@@ -441,7 +441,7 @@ static void build_read_leftovers(struct model *model, struct model_node *node, s
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now)
 {
     struct model_node *node = model->nodes[index];
-    build_read_figures(info, &node->figures);
+    model_build_figures(&node->figures, info);
     if (model_node_is_slotd(node) || node->figures.replica) /* else see probe_jobs.c */
         model_build_jobs(&node->figures, info);
     if (node->figures.replica)

@@ -271,7 +271,7 @@ static void step_failover_on_clients(
         !changes_check_others(clients, &operation->plan.nodes[node].address, &why))
         step_failover_fail(operation, why.text);
     else
-        step_failover_ask_slots(operation);
+        step_compare(operation, step_failover_ask_slots);
 }
 
 static void step_failover_on_named(

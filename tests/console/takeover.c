@@ -7,6 +7,7 @@
 #include "tests/support/slotctl.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
+#include "tests/support/writer.h"
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -143,6 +144,34 @@ static void incomplete_replicas_copy_their_data_again(void)
 }
 
 TEST_BOTH(console_takeover, incomplete_replicas_copy_their_data_again, VARIANT_TEST)
+
+/* Each write is long enough to have created more keys than the replica is missing. */
+Test(console_takeover, writes_do_not_hide_that_a_replica_is_incomplete, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "key:", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET replica-read-only no");
+    node_expect(replica, "OK", "FLUSHALL");
+    struct writer *writer =
+        writer_start(cluster, &(struct writer_options){ .keys = 4,
+                                  .pause_us = 100,
+                                  .script = "redis.call('SET', KEYS[1], string.rep('x', 2000)) "
+                                            "return redis.call('SET', KEYS[1], ARGV[1])" });
+    writer_wait_round(writer, 20000);
+    for (int i = 0; i < 5; i++) {
+        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(primary), node_port(replica)), 1,
+            "%s", slotctl_output);
+        cr_expect(slotctl_printed("keys would be lost"), "%s", slotctl_output);
+    }
+    writer_stop(writer);
+    writer_free(writer);
+
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    expect_found(node_port(primary), "replica-has-more-keys", "warning", "has 100 keys more");
+}
 
 /* A replica that has got a new primary keeps its old data until it has synchronized, and may have a
  * higher offset than the others. */
