@@ -82,7 +82,8 @@ int cli_databases_check(const struct cli_databases *databases, struct cli *cli)
     int code = CLI_DONE;
     if (missing > 0)
         code = cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because the cluster doesn't have all of these databases: %.*s\n"
+            "nothing was written, because not every primary has these databases "
+            "(cluster-databases): %.*s\n"
             "--from-database N selects the keys of database N, and writes them to database 0",
             (int)list.len, list.data);
     buffer_free(&list);
