@@ -106,7 +106,7 @@ struct finding {
 
 /* Texts by value, for printf. */
 struct finding_text {
-    char text[200];
+    char text[400];
 };
 
 /* Adds a finding about a node (an index in the model, or MODEL_NOBODY). It stays valid until the

@@ -109,6 +109,13 @@ static bool recovery_may_be_overwritten(
                (replica->figures.link_up || !model_node_is_slotd(replica)));
 }
 
+static bool recovery_is_disconnected_early(
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
+{
+    return !replica->figures.link_up && replica->figures.link_down_for * 1000 >
+                                            takeover_lost_for(model, primary) + RECOVERY_SLACK_MS;
+}
+
 /* A replica deletes its keys before it loads those of its primary, and the load may fail. So an
  * empty replica counts as a copy only if it was connected to the end, which means that the shard is
  * empty. A shard without slots has nothing but its keys for a replica to take over. */
@@ -117,9 +124,7 @@ static enum recovery_copy recovery_copy_of(
 {
     const struct model_figures *figures = &replica->figures;
     bool was_connected = figures->link_up || figures->link_down_for >= 0;
-    bool to_the_end = figures->link_up ||
-                      (was_connected && figures->link_down_for * 1000 <=
-                                            takeover_lost_for(model, primary) + RECOVERY_SLACK_MS);
+    bool to_the_end = was_connected && !recovery_is_disconnected_early(model, primary, replica);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
     to_the_end &= !recovery_may_be_overwritten(primary, replica);
@@ -354,6 +359,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.replica != MODEL_NOBODY) {
         const struct model_node *successor = model->nodes[recovery.replica];
         recovery.copy = recovery_copy_of(model, node, successor);
+        recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
+                                         recovery_is_disconnected_early(model, node, successor);
         bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
                               (node->strays_unknown && node->contact == MODEL_ANSWERED));

@@ -37,6 +37,7 @@ struct recovery {
     /* Another replica that answers, and may have keys that `replica` lacks; or MODEL_NOBODY. */
     int rival;
     enum recovery_copy copy;
+    bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */

@@ -65,6 +65,14 @@ struct finding_text recovery_describe_copy(
         text_print(text.text, sizeof text.text, "%s has %s", name.text,
             format_keys(&all, replica->figures.keys));
     size_t len = strlen(text.text);
+    if (recovery->is_disconnected_early)
+        len += text_print(text.text + len, sizeof text.text - len,
+            ", but has been disconnected for %s",
+            format_duration(&age, replica->figures.link_down_for * 1000));
+    else if (recovery->copy == RECOVERY_OLD_COPY && replica->figures_at != 0 &&
+             !replica->figures.link_up && replica->figures.link_down_for < 0)
+        len += text_print(text.text + len, sizeof text.text - len,
+            ", but has not been connected since its start");
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,
             ", and its %s may be unable to read data from %s", replica->figures.version,
@@ -170,6 +178,11 @@ struct finding_text recovery_describe_alternative(
                recovery->copy == RECOVERY_FULL_COPY) {
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
+    } else if (recovery->disk != RECOVERY_DISK_EMPTY && recovery->is_disconnected_early) {
+        format =
+            "don't start %s before the takeover, unless it has saved its data since the replica "
+            "was disconnected: then back up the replica's keys, and start it instead (with "
+            "appendonly yes if it was writing a complete append-only file)";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "don't start %s before the takeover, unless it was writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";
@@ -347,7 +360,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
     struct finding_text name = finding_node_name(model, primary),
                         replica = finding_node_name(model, recovery->replica),
                         copy = recovery_describe_copy(model, primary, recovery), file = { "" },
-                        rival = { "" }, unreachable = { "" };
+                        newer = { "" }, rival = { "" }, unreachable = { "" };
+    struct format age;
     if (!recovery->has_ended)
         text_print(unreachable.text, sizeof unreachable.text,
             "make sure that %s isn't running, which slotctl can't verify from here. Then ",
@@ -360,17 +374,28 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
             "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
             name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
+    if (recovery->disk != RECOVERY_DISK_EMPTY && recovery->is_disconnected_early)
+        text_print(newer.text, sizeof newer.text,
+            "if %s wrote its RDB file in the last %s, that file is newer than the data of %s: back "
+            "up the replica's keys, and start %s again; otherwise ",
+            name.text,
+            format_duration(&age, model->nodes[recovery->replica]->figures.link_down_for * 1000),
+            replica.text, name.text);
     if (recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
             "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
-            "%s lacks), and ",
-            name.text, replica.text);
+            "%s lacks%s), and ",
+            name.text, replica.text,
+            recovery->copy == RECOVERY_OLD_COPY && !recovery->is_disconnected_early
+                ? "; use --replace if the file has newer values"
+                : "");
     if (recovery->rival != MODEL_NOBODY)
         text_print(rival.text, sizeof rival.text,
             "run SAVE on %s and copy its RDB file (it may have other keys), and ",
             finding_node_name(model, recovery->rival).text);
-    text_print(text, size, "%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
-        unreachable.text, aof, file.text, rival.text, replica.text, name.text, copy.text, name.text,
+    text_print(text, size,
+        "%s%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s", unreachable.text,
+        aof, newer.text, file.text, rival.text, replica.text, name.text, copy.text, name.text,
         recovery_reason(model->nodes[primary], recovery).text, command);
 }
 

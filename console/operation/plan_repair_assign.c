@@ -1,6 +1,7 @@
 /* The repair of slots without an owner. A node deletes its keys in slots that another node gets, so
  * slots are assigned only when it is known where their keys are, or the user accepts their loss. */
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -69,7 +70,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
             bool is_alone =
                 recovery.replica == MODEL_NOBODY && recovery.lost_replica == MODEL_NOBODY;
-            snprintf(why, sizeof why,
+            text_print(why, sizeof why,
                 "%s may have the keys of these slots, and will delete them if another node owns "
                 "the slots when it comes back. First %.160s",
                 finding_node_name(model, i).text,
@@ -90,7 +91,8 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
         return true;
     const struct model_node *node = model->nodes[unknown];
     const char *reason = node->figures.loading ? "it is still loading its data" : node->trouble;
-    snprintf(why, sizeof why, "%s may have keys in these slots, but didn't report how many: %.200s",
+    text_print(why, sizeof why,
+        "%s may have keys in these slots, but didn't report how many: %.200s",
         finding_node_name(model, unknown).text, reason[0] != '\0' ? reason : "try again");
     return plan_repair_may_lose(repair, why);
 }
@@ -112,7 +114,7 @@ static bool plan_repair_knows_replicas(const struct repair *repair)
             continue;
         struct format keys;
         char why[480];
-        snprintf(why, sizeof why,
+        text_print(why, sizeof why,
             "replica %s has %s, which may be those of these slots, and follows no primary that has "
             "them. Run CLUSTER FAILOVER TAKEOVER on it, or on another such replica if that has "
             "newer data. Then slotctl fix assigns the slots to the node that has their keys",

@@ -165,6 +165,23 @@ Test(console_recovery, the_advice_has_versions_and_the_age_of_the_rdb_file)
         strstr(advice, "is missing the last 3 min 20 s (changes: 1,461)"), "%s", advice);
 }
 
+/* The primary may have saved new values of all keys since, above all at a shutdown. */
+Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replica_is)
+{
+    lose(servers[1], &disks[1], &(struct copy){ .keys = ALL, .down_for = 900 }, 1, true);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_eq(
+        strstr(advice, "if 7001 wrote its RDB file in the last 15 min"), advice, "%s", advice);
+    cr_expect_not_null(strstr(advice, "keys, but has been disconnected for 15 min"), "%s", advice);
+    int primary = fake_cluster_find(model, 7001);
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text other = recovery_describe_alternative(model, primary, &recovery);
+    cr_expect_not_null(strstr(other.text, "unless it has saved its data since"), "%s", other.text);
+    lose(servers[1], &disks[1], &(struct copy){ .keys = ALL, .down_for = -1 }, 1, true);
+    advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "has not been connected since its start"), "%s", advice);
+}
+
 /* `check` is run ten minutes after the primary has failed. */
 Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
 {
