@@ -749,7 +749,8 @@ Test(tui, tells_of_a_killed_primary)
     terminal_resize(terminal, 80, 24);
     terminal_wait(terminal, SHOW_MS, "1 Overview  2 Slots  3 Gossip  4 Keys");
     command(terminal, "status");
-    terminal_wait(terminal, SHOW_MS, "LAG  HEALTH\n"); /* no line is wrapped */
+    terminal_wait(terminal, SHOW_MS, "LAG  HEALTH\n");  /* no line is wrapped */
+    terminal_wait(terminal, OPERATION_MS, "exit code"); /* otherwise, quitting asks */
     press_away(terminal, "Escape", "HEALTH");
     quit(terminal);
 }
