@@ -9,6 +9,7 @@
 #include "console/cli/cli_migrations.h"
 #include "console/cli/cli_progress.h"
 #include "console/cli/cli_rdb.h"
+#include "console/cli/cli_replicas.h"
 #include "console/client/client.h"
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
@@ -116,26 +117,45 @@ static int backup_choose_source(const struct backup *backup, const struct model 
     return synced ? recovery.replica : primary;
 }
 
+static void backup_set_source(struct backup_shard *copy, const struct model *model, int source)
+{
+    const struct model_node *node = model->nodes[source];
+    copy->source = node->id;
+    copy->source_address = node->address;
+    copy->from_replica = !node_id_equal(&node->id, &copy->primary);
+    snprintf(copy->version, sizeof copy->version, "%s", node->figures.version);
+    model_node_name(model, source, copy->source_name, sizeof copy->source_name);
+}
+
+/* While clients write, the model may not show that a replica is missing keys. */
+static bool backup_check_source(struct backup_shard *copy)
+{
+    struct cli *cli = copy->backup->cli;
+    if (!copy->from_replica || cli_replicas_count_missing(cli, &copy->source) == 0)
+        return true;
+    int primary = model_find_id(cli->model, &copy->primary);
+    if (primary == MODEL_NOBODY)
+        return error_set(
+            &copy->backup->error, "the primary of shard %s has left the cluster", copy->letter);
+    backup_set_source(copy, cli->model, primary);
+    return true;
+}
+
 static void backup_add_shard(struct backup *backup, const struct model *model, int index)
 {
     const struct model_shard *shard = &model->shards[index];
     const struct model_node *primary = model->nodes[shard->primary];
-    int source = backup_choose_source(backup, model, shard->primary);
     struct backup_shard *copy = &backup->shards[backup->count++];
     *copy = (struct backup_shard){ .backup = backup,
         .primary = primary->id,
         .primary_address = primary->address,
-        .source = model->nodes[source]->id,
-        .source_address = model->nodes[source]->address,
-        .from_replica = source != shard->primary,
         .epoch = primary->config_epoch,
         .slots = primary->slots,
         .expected = primary->figures.keys,
         .fd = -1 };
     snprintf(copy->letter, sizeof copy->letter, "%s", shard->letter);
     snprintf(copy->file, sizeof copy->file, "shard-%s.rdb", shard->letter);
-    snprintf(copy->version, sizeof copy->version, "%s", model->nodes[source]->figures.version);
-    model_node_name(model, source, copy->source_name, sizeof copy->source_name);
+    backup_set_source(copy, model, backup_choose_source(backup, model, shard->primary));
 }
 
 /* Slots that are moving, or whose owner doesn't answer. False: the error says which. */
@@ -192,6 +212,9 @@ static bool backup_choose(struct backup *backup)
     for (size_t i = 0; i < model->shard_count; i++)
         if (model->shards[i].slot_count > 0 && model->shards[i].primary != MODEL_NOBODY)
             backup_add_shard(backup, model, (int)i);
+    for (size_t i = 0; i < backup->count; i++)
+        if (!backup_check_source(&backup->shards[i]))
+            return false;
     return backup->count > 0 || error_set(&backup->error, "no node in the cluster has slots");
 }
 
@@ -227,6 +250,10 @@ static void backup_print_plan(const struct backup *backup)
             shard->from_replica ? "replica" : "primary", shard->source_name);
         json_array_append_new(shards, backup_shard_to_json(shard));
     }
+    for (int i = 0; i < (int)backup->cli->model->node_count; i++)
+        if (model_surplus_keys(backup->cli->model, backup->cli->model->nodes[i]) > 0)
+            cli_print(backup->cli, "  warning: %s, and the backup may lack them\n",
+                recovery_describe_surplus(backup->cli->model, i).text);
     cli_set(backup->cli, "shards", shards);
     cli_set(backup->cli, "missing_slots", json_integer(slot_set_count(&backup->missing)));
     if (!slot_set_is_empty(&backup->missing))

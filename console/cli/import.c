@@ -11,6 +11,7 @@
 #include "common/words.h"
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_plan.h"
+#include "console/cli/cli_replicas.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -215,7 +216,9 @@ static int import_copy_all(void *context)
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
     if (import->failure[0] == '\0')
-        return refusal.text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", refusal.text);
+        return refusal.text[0] == '\0' && cli_replicas_check(cli, &refusal)
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_PROBLEM, "%s", refusal.text);
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
             "%s\nDon't switch over: the cluster may be missing writes. To start again, repeat the "
@@ -266,6 +269,7 @@ static int import_announce_room(struct import *import)
     double keys = (double)import->total, there = (double)import->cli->model->keys;
     if (import->total == 0)
         return CLI_DONE;
+    cli_replicas_announce(import->cli);
     double share = keys / (keys + (double)cli_databases_sum(&import->databases, false));
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         import->room.bytes[slot] = (int64_t)((double)import->memory * share / SLOT_COUNT);

@@ -4,6 +4,7 @@
  * primaries have work. */
 #include "console/cli/restore.h"
 #include "console/cli/cli_functions.h"
+#include "console/cli/cli_replicas.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -136,6 +137,7 @@ static int restore_look_for_obstacles(struct restore *restore)
     }
     if (code != CLI_DONE || restore->keys == 0)
         return code;
+    cli_replicas_announce(cli);
     return cli_room_announce(&restore->room, 1 - (double)existing->count / (double)restore->keys);
 }
 
@@ -235,7 +237,7 @@ static int restore_report(
 {
     struct cli *cli = restore->cli;
     struct format count, bytes;
-    struct error evictions;
+    struct error evictions, skipped;
     cli_set(cli, "restored", json_integer(keys->written));
     cli_set(cli, "refused", json_integer(keys->refused.count));
     cli_set(cli, "too_large", json_integer(restore->too_large.count));
@@ -270,7 +272,10 @@ static int restore_report(
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
             format_bytes(&bytes, (int64_t)restore->largest));
-    return refusal->text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
+    if (refusal->text[0] != '\0')
+        return cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
+    return cli_replicas_check(cli, &skipped) ? CLI_DONE
+                                             : cli_fail(cli, CLI_PROBLEM, "%s", skipped.text);
 }
 
 static int restore_write(void *context)

@@ -305,13 +305,13 @@ static void findings_find_incomplete(
             "replica %s is missing %s of the %s of its primary %s: if it takes over, they are lost",
             finding_node_name(model, i).text, format_count(&missing, count),
             format_keys(&all, its->keys), finding_node_name(model, primary).text);
-        if (model_version_reads(node->figures.version, its->version))
+        if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else
             finding_advise(finding,
-                "upgrade it, and then run slotctl fix replica-incomplete, or replace it: %s may be "
-                "unable to load a full copy from %s",
-                node->figures.version, its->version);
+                "start an empty node with %s, then run: slotctl replace %s NEW. A full sync could "
+                "leave this replica without any keys, because %s may be unable to read the data",
+                its->version, finding_node_name(model, i).text, node->figures.version);
     }
 }
 
@@ -319,19 +319,16 @@ static void findings_find_incomplete(
 static void findings_find_surplus(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct format keys;
     for (int i = 0; i < (int)model->node_count; i++) {
-        int64_t count = model_surplus_keys(model, model->nodes[i]);
-        if (count == 0 || replica_json_is_only_copy(model, i))
+        if (model_surplus_keys(model, model->nodes[i]) == 0 || replica_json_is_only_copy(model, i))
             continue;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "replica %s has %s more than its primary %s: one of them has skipped writes",
-            finding_node_name(model, i).text, format_keys(&keys, count),
-            finding_node_name(model, model_find_id(model, &model->nodes[i]->primary)).text);
-        finding_advise(finding,
+        finding_advise(finding_add(findings, row, model, i, "%s: one of them has skipped writes",
+                           recovery_describe_surplus(model, i).text),
             "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
             "keys. "
-            "If clients miss keys, slotctl restore FILE --missing brings them back");
+            "If clients miss keys, slotctl restore FILE --missing brings them back. If nobody "
+            "needs "
+            "them, stop the replica, and replace it");
     }
 }
 

@@ -189,6 +189,19 @@ static int guard_primary_of(const struct model *model, int node)
                                        : MODEL_NOBODY;
 }
 
+static bool guard_has_surplus(const struct model *model, int replica)
+{
+    return model_surplus_keys(model, model->nodes[replica]) > 0;
+}
+
+static bool guard_fail_surplus(const struct model *model, int replica, struct error *error)
+{
+    return error_set(error,
+        "%s, and this could delete them. slotctl check shows how to keep them; if nobody needs "
+        "them, stop the replica first",
+        recovery_describe_surplus(model, replica).text);
+}
+
 /* While its primary is lost, loading or empty, a replica may have the only copy of the keys. */
 static bool guard_check_replica(const struct model *model, int node, struct error *error)
 {
@@ -205,6 +218,8 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
         return error_set(error,
             "%s. Run slotctl failover %s first; if nobody needs them, stop the replica",
             replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
+    if (guard_has_surplus(model, node))
+        return guard_fail_surplus(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -284,8 +299,11 @@ static bool guard_check_source(
             finding_node_name(model, keeper).text);
     if (!guard_check_last_copy(model, primary, error))
         return false;
-    return model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving) ||
-           guard_check_emptied(model, primary, leaving, error);
+    if (model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving))
+        return true;
+    keeper = model_find_replica(model, primary, guard_has_surplus);
+    return keeper != MODEL_NOBODY ? guard_fail_surplus(model, keeper, error)
+                                  : guard_check_emptied(model, primary, leaving, error);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)

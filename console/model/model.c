@@ -147,7 +147,7 @@ static const struct model_figures *model_figures_to_compare(
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_figures *its = model_figures_to_compare(model, replica);
-    return its != NULL && replica->figures.evicted <= 0
+    return its != NULL && (replica->figures.evicted <= 0 || model_node_ignores_maxmemory(replica))
                ? model_missing_between(its, &replica->figures)
                : 0;
 }

@@ -140,6 +140,16 @@ bool model_node_reads_only_some(const struct model_node *node, const struct mode
            strverscmp(other->figures.version, "redis 8") >= 0;
 }
 
+bool model_node_reads_all(const struct model_node *node, const struct model_node *other)
+{
+    return model_node_reads(node, other) && !model_node_reads_only_some(node, other);
+}
+
+bool model_node_ignores_maxmemory(const struct model_node *node)
+{
+    return strcmp(node->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "yes") == 0;
+}
+
 bool model_node_keeps_unclaimed_slots(const struct model_node *node)
 {
     return strverscmp(node->figures.version, "redis 7.0.12") >= 0 &&

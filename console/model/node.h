@@ -338,6 +338,10 @@ bool model_version_adapts_sync(const char *primary, const char *replica);
 /* Whether the other node supports kinds of data that this one may be unable to read, such as hash
  * field expiration on slotd, or the vector sets of Redis 8. */
 bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other);
+/* Whether the node reads the other's data, whatever that contains. */
+bool model_node_reads_all(const struct model_node *node, const struct model_node *other);
+/* Whether it is known not to evict keys while it is a replica. */
+bool model_node_ignores_maxmemory(const struct model_node *node);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show
  * whether a module is in use. */
 bool model_node_may_have_json(const struct model_node *node);

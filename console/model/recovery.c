@@ -361,6 +361,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.copy = recovery_copy_of(model, node, successor);
         recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
                                          recovery_is_disconnected_early(model, node, successor);
+        recovery.file_may_be_newer =
+            recovery.is_disconnected_early && recovery.disk != RECOVERY_DISK_EMPTY &&
+            (recovery_last_known(node).replid[0] == '\0' || recovery_has_followed(node, successor));
         bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
                               (node->strays_unknown && node->contact == MODEL_ANSWERED));

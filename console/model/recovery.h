@@ -38,6 +38,9 @@ struct recovery {
     int rival;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
+    /* The primary may since have saved all that such a replica has, and more: it has files, and
+     * isn't known to have restarted. */
+    bool file_may_be_newer;
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */

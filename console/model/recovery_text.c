@@ -25,6 +25,17 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     return text;
 }
 
+struct finding_text recovery_describe_surplus(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    struct finding_text text;
+    struct format keys;
+    text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",
+        finding_node_name(model, replica).text, format_keys(&keys, model_surplus_keys(model, node)),
+        finding_node_name(model, model_find_id(model, &node->primary)).text);
+    return text;
+}
+
 struct finding_text recovery_describe_strays(
     const struct model *model, const struct recovery *recovery)
 {
@@ -178,11 +189,12 @@ struct finding_text recovery_describe_alternative(
                recovery->copy == RECOVERY_FULL_COPY) {
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
-    } else if (recovery->disk != RECOVERY_DISK_EMPTY && recovery->is_disconnected_early) {
-        format =
-            "don't start %s before the takeover, unless it has saved its data since the replica "
-            "was disconnected: then back up the replica's keys, and start it instead (with "
-            "appendonly yes if it was writing a complete append-only file)";
+    } else if (recovery->file_may_be_newer) {
+        format = "don't start %s before the takeover, unless it has saved its data since the "
+                 "replica was "
+                 "disconnected, and wasn't restarted in between: then back up the replica's keys, "
+                 "and start it instead (with "
+                 "appendonly yes if it was writing a complete append-only file)";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "don't start %s before the takeover, unless it was writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";
@@ -374,10 +386,11 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
             "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
             name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
-    if (recovery->disk != RECOVERY_DISK_EMPTY && recovery->is_disconnected_early)
+    if (recovery->file_may_be_newer)
         text_print(newer.text, sizeof newer.text,
-            "if %s wrote its RDB file in the last %s, that file is newer than the data of %s: back "
-            "up the replica's keys, and start %s again; otherwise ",
+            "if %s wrote its RDB file in the last %s, and wasn't restarted in that time, the file "
+            "is "
+            "newer than the data of %s: back up the replica's keys, and start %s again; otherwise ",
             name.text,
             format_duration(&age, model->nodes[recovery->replica]->figures.link_down_for * 1000),
             replica.text, name.text);
@@ -386,7 +399,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
             "%s lacks%s), and ",
             name.text, replica.text,
-            recovery->copy == RECOVERY_OLD_COPY && !recovery->is_disconnected_early
+            recovery->copy == RECOVERY_OLD_COPY && !recovery->file_may_be_newer
                 ? "; use --replace if the file has newer values"
                 : "");
     if (recovery->rival != MODEL_NOBODY)

@@ -29,6 +29,7 @@ static const char *const setting_names[] = {
     [SETTING_VALIDITY_FACTOR] = "cluster-replica-validity-factor",
     [SETTING_REPLICA_MIGRATION] = "cluster-allow-replica-migration",
     [SETTING_MIGRATION_BARRIER] = "cluster-migration-barrier",
+    [SETTING_REPLICA_IGNORES_MAXMEMORY] = "replica-ignore-maxmemory",
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",

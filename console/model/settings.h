@@ -25,6 +25,7 @@ enum setting {
     /* The directives from here up to the passwords are a choice for each node. */
     SETTING_REPLICA_MIGRATION,
     SETTING_MIGRATION_BARRIER,
+    SETTING_REPLICA_IGNORES_MAXMEMORY,
     SETTING_RDB_FORMAT, /* only slotd has it */
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */

@@ -34,17 +34,18 @@ static bool spare_has_login(
 
 /* Whether the replica could copy the data of this primary: it can read that version's format, and
  * the same login works there as at its current primary. Otherwise, moving it would leave both shards
- * without a replica. One that has the only copy of JSON documents must stay where it is. */
+ * without a replica. One that has the only copy of keys or JSON documents must stay where it is. */
 static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
 {
     int present = model_find_id(model, &node->primary);
-    if (replica_json_is_only_copy(model, model_find_id(model, &node->id)))
+    if (model_surplus_keys(model, node) > 0 ||
+        replica_json_is_only_copy(model, model_find_id(model, &node->id)))
         return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
-    return model_node_reads(node, primary) && !model_node_reads_only_some(node, primary) &&
-           !capacity_loses_keys(node, primary) && present != MODEL_NOBODY &&
+    return model_node_reads_all(node, primary) && !capacity_loses_keys(node, primary) &&
+           present != MODEL_NOBODY &&
            spare_agree(model->nodes[present], primary, SETTING_PASSWORD) &&
            spare_has_login(model, node, primary);
 }
@@ -88,7 +89,7 @@ static bool spare_shares_host(const struct model_node *one, const struct model_n
 }
 
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
- * primary, and this one isn't. Those with less of the JSON documents don't count. */
+ * primary, and this one isn't. Those with fewer keys, or less of the JSON documents, don't count. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];
@@ -97,8 +98,9 @@ static unsigned spare_count_others(const struct model *model, const struct model
     for (unsigned m = 0; primary != NULL && m < shard->member_count; m++) {
         const struct model_node *node = model->nodes[shard->members[m]];
         enum replica_json json = replica_json_of(model, node);
-        if (node != without && spare_works(node) && json != REPLICA_JSON_LACKS &&
-            json >= replica_json_of(model, without)) {
+        if (node != without && spare_works(node) &&
+            model_missing_keys(model, node) <= model_missing_keys(model, without) &&
+            json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
             count++;
             elsewhere += !spare_shares_host(node, primary);
         }

@@ -611,7 +611,9 @@ static bool plan_build_check_receivers(
             continue;
         if (capacity_lacks_database(node, source))
             return capacity_fail(model, n, move->from, error);
-        if (plan_build_reads_payloads(target, source) && !plan_build_reads_payloads(node, source))
+        bool may_get_them = plan_build_reads_payloads(target, source) ||
+                            !model_version_reads(node->figures.version, target->figures.version);
+        if (may_get_them && !plan_build_reads_payloads(node, source))
             return error_set(error,
                 "replica %s (%s) may be unable to read the keys that its primary %s would receive "
                 "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "

@@ -4,7 +4,7 @@
 #define CONSOLE_OPERATION_STEP_H
 
 #include "console/client/client.h"
-#include "console/model/node.h"
+#include "console/model/key_comparison.h"
 #include "console/operation/operation.h"
 #include <hiredis/hiredis.h>
 #include <sys/queue.h>
@@ -118,14 +118,7 @@ struct operation {
     int64_t tls_failures; /* of the node that switches TLS, at the first poll; -1: none yet */
 
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
-
-    struct {
-        struct model_figures of[2]; /* the last answers of the primary and of the replica */
-        unsigned answers;
-        int64_t started;
-        int64_t distance, missing; /* bytes and keys between the two closest answers */
-        void (*next)(struct operation *operation);
-    } compare; /* see step_compare.c */
+    struct key_comparison comparison; /* before a failover */
 
     struct operation_report report;
 };
@@ -244,9 +237,6 @@ void step_sync(struct operation *operation);
 void step_config(struct operation *operation);
 void step_config_free(struct step_config *config); /* NULL is fine */
 void step_wait(struct operation *operation);
-/* Calls next, unless the step's node, a replica, is missing keys of its peer: then it ends the
- * operation. */
-void step_compare(struct operation *operation, void (*next)(struct operation *operation));
 void step_failover(struct operation *operation);
 void step_failover_fail(struct operation *operation, const char *why);
 void step_roll_back(struct operation *operation);

@@ -10,6 +10,7 @@
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/replica_json.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 #include <string.h>
@@ -260,6 +261,55 @@ static void step_failover_ask_slots(struct operation *operation)
         step_failover_on_slots, NULL, nodes, 2);
 }
 
+/* --- the keys that the replica has --- */
+
+static void step_failover_ask_info(struct operation *operation);
+
+static int step_failover_find_replica(const struct operation *operation)
+{
+    return model_find_id(
+        operation->options.model, &operation->plan.nodes[step_current(operation)->node].id);
+}
+
+static void step_failover_on_info(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    int replica = step_failover_find_replica(operation);
+    struct bytes info;
+    struct format keys;
+    char why[300];
+    if (error == NULL && reply_text(reply, &info) &&
+        key_comparison_add(&operation->comparison, info, client_now())) {
+        step_failover_ask_info(operation);
+    } else if (operation->comparison.missing == 0 ||
+               (replica != MODEL_NOBODY &&
+                   replica_json_explains_missing_keys(operation->options.model, replica))) {
+        step_failover_ask_slots(operation);
+    } else {
+        snprintf(why, sizeof why,
+            "at least %s would be lost: the replica is missing them, although it has received the "
+            "writes. Replace it with a node that runs the same server as its primary",
+            format_keys(&keys, operation->comparison.missing));
+        step_failover_fail(operation, why);
+    }
+}
+
+static void step_failover_ask_info(struct operation *operation)
+{
+    static const struct bytes info = { "INFO", 4 };
+    const struct plan_step *step = step_current(operation);
+    step_ask(operation, operation->comparison.asks_replica ? step->node : step->peer, 1,
+        operation->options.request_ms, step_failover_on_info, NULL, &info, 1);
+}
+
+static void step_failover_compare(struct operation *operation)
+{
+    int replica = step_failover_find_replica(operation);
+    key_comparison_begin(&operation->comparison,
+        replica != MODEL_NOBODY ? operation->options.model->nodes[replica] : NULL, client_now());
+    step_failover_ask_info(operation);
+}
+
 /* --- other consoles, see changes.h --- */
 
 static void step_failover_on_clients(
@@ -271,7 +321,7 @@ static void step_failover_on_clients(
         !changes_check_others(clients, &operation->plan.nodes[node].address, &why))
         step_failover_fail(operation, why.text);
     else
-        step_compare(operation, step_failover_ask_slots);
+        step_failover_compare(operation);
 }
 
 static void step_failover_on_named(

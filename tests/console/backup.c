@@ -128,6 +128,22 @@ static void incomplete_replicas_are_no_source(void)
 
 TEST_BOTH(console_backup, incomplete_replicas_are_no_source)
 
+/* Redis 7.0 doesn't know hash fields with an expiry. */
+Test(console_backup, a_replica_that_skips_restored_keys_is_reported, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, "redis-server");
+    int port = node_port(primary);
+    node_expect(primary, "1", "HSETEX b EX 1000 FIELDS 1 f v");
+    cr_assert_eq(slotctl("-p %d backup %s", port, folder("b")), 0, "%s", slotctl_output);
+    node_expect(primary, "OK", "FLUSHALL");
+    cr_assert_eq(slotctl("-p %d --yes add 127.0.0.1:%d --to %d", port, node_port(replica), port), 0,
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s", port, folder("b")), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may be unable to read some keys"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("is missing at least 1 key"), "%s", slotctl_output);
+}
+
 Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
 {
     struct cluster *cluster = cluster_start(3, 1, "%scluster-replica-no-failover yes\n", at_once);

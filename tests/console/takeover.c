@@ -164,6 +164,8 @@ Test(console_takeover, writes_do_not_hide_that_a_replica_is_incomplete, CASE_TES
         cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(primary), node_port(replica)), 1,
             "%s", slotctl_output);
         cr_expect(slotctl_printed("keys would be lost"), "%s", slotctl_output);
+        slotctl("-p %d --dry-run backup %s/backup", node_port(primary), scratch_folder());
+        cr_expect(slotctl_printed("from primary"), "%s", slotctl_output);
     }
     writer_stop(writer);
     writer_free(writer);
@@ -171,6 +173,8 @@ Test(console_takeover, writes_do_not_hide_that_a_replica_is_incomplete, CASE_TES
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
     expect_found(node_port(primary), "replica-has-more-keys", "warning", "has 100 keys more");
+    cr_expect_eq(slotctl("-p %d --yes remove %d", node_port(replica), node_port(primary)), 1);
+    cr_expect(slotctl_printed("this could delete them"), "%s", slotctl_output);
 }
 
 /* A replica that has got a new primary keeps its old data until it has synchronized, and may have a

@@ -238,8 +238,13 @@ Test(console_findings, count_the_keys_that_a_replica_lacks)
     strcpy(replica->figures.version, "redis 7.0.15");
     fake_cluster_update(model);
     cr_expect_eq(fake_cluster_finding(model, "replica-incomplete")->repair, REPAIR_NONE);
+    strcpy(its->version, "slotd 1.0.0");
+    fake_cluster_update(model);
+    cr_expect_eq(fake_cluster_finding(model, "replica-incomplete")->repair, REPAIR_NONE);
     replica->figures.evicted = 1;
     cr_expect_eq(model_missing_keys(model, replica), 0);
+    setting_keep(&replica->settings, BYTES("replica-ignore-maxmemory"), BYTES("yes"));
+    cr_expect_eq(model_missing_keys(model, replica), 100, "it has evicted as a primary");
 }
 
 Test(console_findings, count_the_keys_that_only_a_replica_has)

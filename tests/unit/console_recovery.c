@@ -177,6 +177,8 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     struct finding_text other = recovery_describe_alternative(model, primary, &recovery);
     cr_expect_not_null(strstr(other.text, "unless it has saved its data since"), "%s", other.text);
+    strcpy(model->nodes[primary]->figures.replid, "restarted");
+    cr_expect_not(recovery_find(model, primary, MODEL_NOBODY).file_may_be_newer);
     lose(servers[1], &disks[1], &(struct copy){ .keys = ALL, .down_for = -1 }, 1, true);
     advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect_not_null(strstr(advice, "has not been connected since its start"), "%s", advice);

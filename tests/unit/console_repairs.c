@@ -81,6 +81,24 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+    int first = fake_cluster_find(model, 7004), second = fake_cluster_find(model, 7005);
+    struct model_figures *primary = &model->nodes[fake_cluster_find(model, 7001)]->figures;
+    for (int i = first; i <= second; i++) {
+        model->nodes[i]->figures.offset = primary->offset;
+        model->nodes[i]->figures.keys = primary->keys = 100;
+        strcpy(model->nodes[i]->figures.replid, primary->replid);
+    }
+    cr_assert_eq(spare_find_replica(model, shard), first);
+    model->nodes[second]->figures.keys = 90;
+    cr_expect_eq(spare_find_replica(model, shard), second);
+    primary->keys = 90;
+    cr_expect_eq(spare_find_replica(model, shard), second);
+}
+
 Test(console_repairs, a_replica_is_moved_only_to_a_shard_with_the_same_login)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");

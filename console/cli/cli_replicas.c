@@ -1,0 +1,79 @@
+#include "console/cli/cli_replicas.h"
+
+#include "common/memory.h"
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/format.h"
+#include "console/model/key_comparison.h"
+#include "console/model/model.h"
+#include <stdlib.h>
+
+static const struct model_node *cli_replicas_find(const struct cli *cli, const struct node_id *id)
+{
+    int index = model_find_id(cli->model, id);
+    return index != MODEL_NOBODY ? cli->model->nodes[index] : NULL;
+}
+
+int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replica)
+{
+    const struct model_node *node = cli_replicas_find(cli, replica);
+    const struct model_node *primary = node != NULL ? cli_replicas_find(cli, &node->primary) : NULL;
+    if (primary == NULL || model_node_is_lost(node) || model_node_is_lost(primary))
+        return 0;
+    const struct address addresses[] = { primary->address, node->address };
+    struct key_comparison comparison;
+    key_comparison_begin(&comparison, node, client_now());
+    for (bool asks = true; asks;) {
+        struct bytes argv[] = { BYTES("INFO") }, info;
+        struct error error;
+        redisReply *reply =
+            client_node_ask(cli_connection(cli, &addresses[comparison.asks_replica]), argv, 1,
+                cli_request_ms(cli), &error);
+        asks = reply != NULL && !reply_is_error(reply) && reply_text(reply, &info) &&
+               key_comparison_add(&comparison, info, client_now());
+        freeReplyObject(reply);
+    }
+    return comparison.missing;
+}
+
+static bool cli_replicas_may_skip(const struct cli *cli, const struct model_node *node)
+{
+    const struct model_node *primary =
+        node->replica ? cli_replicas_find(cli, &node->primary) : NULL;
+    return primary != NULL && !model_node_reads_all(node, primary);
+}
+
+void cli_replicas_announce(struct cli *cli)
+{
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        if (cli_replicas_may_skip(cli, node))
+            cli_announce(cli,
+                "warning: replica %s (%s) may be unable to read some keys that its primary "
+                "accepts. A failover to it would lose those",
+                finding_node_name(cli->model, i).text, node->figures.version);
+    }
+}
+
+bool cli_replicas_check(struct cli *cli, struct error *error)
+{
+    struct node_id *ids = memory_alloc_zeroed(cli->model->node_count + 1, sizeof *ids);
+    size_t count = 0;
+    bool complete = true;
+    for (size_t i = 0; i < cli->model->node_count; i++)
+        if (cli_replicas_may_skip(cli, cli->model->nodes[i]))
+            ids[count++] = cli->model->nodes[i]->id;
+    for (size_t i = 0; complete && i < count; i++) {
+        struct format keys;
+        int64_t missing = cli_replicas_count_missing(cli, &ids[i]);
+        int index = model_find_id(cli->model, &ids[i]);
+        if (missing > 0 && index != MODEL_NOBODY)
+            complete = error_set(error,
+                "replica %s is missing at least %s of its primary, which a failover would lose. "
+                "Keep the source of the keys until that is repaired; slotctl check shows how",
+                finding_node_name(cli->model, index).text, format_keys(&keys, missing));
+    }
+    free(ids);
+    return complete;
+}

@@ -1,0 +1,16 @@
+/* Whether replicas have the keys of their primaries, for the commands that copy keys. A replica
+ * skips a value that it can't read, and still appears to be in sync. */
+#ifndef CONSOLE_CLI_CLI_REPLICAS_H
+#define CONSOLE_CLI_CLI_REPLICAS_H
+
+#include "console/cli/cli_command.h"
+
+/* How many keys the replica is missing at least (model/key_comparison.h); 0 also if a node doesn't
+ * answer. It runs the event loop, so indexes in the model may change. */
+int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replica);
+/* Before keys are written: warns of replicas that may read less than their primary does. */
+void cli_replicas_announce(struct cli *cli);
+/* Afterwards: false if such a replica is missing keys. */
+bool cli_replicas_check(struct cli *cli, struct error *error);
+
+#endif
