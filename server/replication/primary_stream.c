@@ -118,16 +118,18 @@ static bool primary_stream_has_failed(void)
     return failed;
 }
 
-/* The connection has ended, and a client's script keeps the last writes of the primary from being
- * applied. They may never be sent again, so the script is killed. */
+/* The connection has ended, and a client's script or CLIENT PAUSE may keep the last writes of the
+ * primary from being applied. They may never be sent again, so the script is killed, and a short
+ * pause is awaited. */
 static enum applier_result primary_stream_apply_rest(
-    struct primary_stream *stream, struct error *error)
+    struct primary_stream *stream, enum applier_result result, struct error *error)
 {
     enum { LIMIT_MS = 5000, PAUSE_MS = 2 };
     int64_t end = clock_monotonic_ms() + LIMIT_MS;
-    enum applier_result result = APPLY_WAIT;
-    while (result == APPLY_WAIT && clock_monotonic_ms() < end) {
-        busy_script_end_readers();
+    while ((result == APPLY_WAIT || (result == APPLY_PAUSED && stream->socket->input.len > 0)) &&
+           clock_monotonic_ms() < end) {
+        if (result == APPLY_WAIT)
+            busy_script_end_readers();
         primary_socket_sleep(stream->socket->wake, stream->socket->generation, PAUSE_MS);
         result = applier_run(
             &stream->applier, &stream->socket->input, stream->socket->generation, error);
@@ -170,13 +172,13 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
         switch (primary_stream_receive(
             stream, primary_stream_receive_timeout(stream, result), &has_more, error)) {
         case PRIMARY_BROKEN:
-            return result == APPLY_WAIT ? primary_stream_apply_rest(stream, error) : APPLY_OK;
+            return primary_stream_apply_rest(stream, result, error);
         case PRIMARY_GOT:
             break;
         case PRIMARY_NOTHING:
             if (clock_monotonic_ms() - stream->received_ms > timeout) {
                 error_set(error, "no data received from the primary within repl-timeout");
-                return result == APPLY_WAIT ? primary_stream_apply_rest(stream, error) : APPLY_OK;
+                return primary_stream_apply_rest(stream, result, error);
             }
         }
     }
