@@ -102,6 +102,9 @@ struct cluster_host {
     size_t (*count_all_keys)(void *context);
     /* Whether nodes.conf can be written. This accesses the disk, so it is slow. */
     bool (*can_save)(void *context);
+    /* Whether a replica that has loaded this node's data is connected from this IP address, and
+     * listens on this port. */
+    bool (*is_online)(void *context, const char *ip, int port);
 };
 
 /* saved: what nodes.conf had (nodes_conf.h), or NULL for a new node, which gives itself an ID.

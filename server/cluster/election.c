@@ -69,10 +69,13 @@ static bool election_is_manual(const struct cluster *cluster)
     return cluster->manual_failover.deadline != 0 && cluster->manual_failover.may_start;
 }
 
+/* Redis and Valkey don't replace a primary that is up, even if it has lost its data. */
 static bool election_is_sibling(const struct cluster *cluster, const struct cluster_node *node)
 {
     return node != cluster->myself && node->primary == cluster->myself->primary &&
-           !node_has(node, NODE_NO_FAILOVER);
+           !node_has(node, NODE_NO_FAILOVER) &&
+           (link_get_peer(node) != LINK_PEER_OTHER || node_is_failed(node->primary) ||
+               !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
 /* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
@@ -220,8 +223,8 @@ static bool election_awaits_stream(
 static void election_request_votes(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
-    bool forces = cluster->manual_failover.deadline != 0 ||
-                  cluster->host.replication(cluster->host.context).primary_lost_data;
+    bool lost_data = cluster->host.replication(cluster->host.context).primary_lost_data;
+    bool forces = cluster->manual_failover.deadline != 0 || lost_data;
     uint8_t flags = forces ? MESSAGE_FORCE_VOTE : 0;
     if (cluster->current_epoch != election->asked_epoch) { /* it may be another shard's */
         cluster->current_epoch = election->asked_epoch = epoch_for_election(cluster);
@@ -231,7 +234,8 @@ static void election_request_votes(struct cluster *cluster)
     election->forced = forces;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node->vote_epoch != election->epoch)
+        /* The requests also keep a restarted primary from serving clients (health.c). */
+        if (node->vote_epoch != election->epoch || (lost_data && node == cluster->myself->primary))
             outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, flags);
     }
 }

@@ -9,7 +9,9 @@
  * node when it started need not wait.
  *
  * After its start it waits longer until its replicas have asked it for a synchronization. A
- * replica that has more data takes its place instead, and would lack the writes of that time.
+ * replica that has more data takes its place instead, and would lack the writes of that time. So
+ * it also waits for as long as such a replica asks for votes, which Redis refuses for two node
+ * timeouts after an earlier failover. An election lasts no longer than that.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). For that it must
@@ -68,6 +70,13 @@ static unsigned health_count_primaries(struct cluster *cluster)
         reachable += !node_has(node, NODE_FAIL | NODE_PFAIL);
     }
     return reachable;
+}
+
+void health_note_candidate(struct cluster *cluster)
+{
+    enum { NEXT_REQUEST = 1500 }; /* ms, at most */
+    if (cluster->health.starting)
+        cluster->health.start_delay_end = cluster->now + NEXT_REQUEST;
 }
 
 bool health_awaits_replica(const struct cluster *cluster)

@@ -19,6 +19,8 @@ struct health {
 
 /* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */
 void health_start(struct cluster *cluster);
+/* Called when a replica of this node asks for votes although this node is up. */
+void health_note_candidate(struct cluster *cluster);
 /* Called when a node of this shard has taken some of this primary's slots, but not all. */
 void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);

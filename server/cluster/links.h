@@ -11,7 +11,8 @@ struct cluster;
 
 /* What the last PING, PONG or MEET on a link has shown about the program at its other end. */
 enum link_peer {
-    LINK_PEER_OTHER,    /* it is not slotd, or has sent nothing yet */
+    LINK_PEER_UNKNOWN,  /* it has sent nothing yet */
+    LINK_PEER_OTHER,    /* it is not slotd */
     LINK_PEER_POSSIBLE, /* it has the node flags of slotd, and is sent MESSAGE_COMPACT */
     LINK_PEER_COMPACT,  /* it has sent MESSAGE_COMPACT */
 };
@@ -37,6 +38,12 @@ struct link_table {
     size_t count, capacity;
     uint64_t last_id;
 };
+
+/* What has answered on the outbound link to the node. */
+static inline enum link_peer link_get_peer(const struct cluster_node *node)
+{
+    return node->link != NULL ? node->link->peer : LINK_PEER_UNKNOWN;
+}
 
 /* Whether there is an outbound link to the node that is connected. */
 static inline bool link_is_up(const struct cluster_node *node)

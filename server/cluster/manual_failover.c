@@ -96,15 +96,20 @@ void manual_failover_invited(
     manual_failover_begin(cluster, false);
 }
 
-/* The offset stays at 0 until a primary has a replica or an append-only file. A replica of Redis or
- * Valkey only compares offsets, so it would then take over before its first synchronization. */
+/* A replica of Redis or Valkey only compares offsets, which may be equal before its first
+ * synchronization: both are 0, or it has kept its own through CLUSTER RESET. It may replicate from
+ * another address than it announces, so it is also enough that all replicas are online. */
 static bool manual_failover_may_be_empty(
     const struct cluster *cluster, const struct cluster_node *replica)
 {
-    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
-    return replica->offset == 0 && replication.offset == 0 &&
-           replication.online_replicas < cluster->myself->replica_count &&
-           cluster->host.count_all_keys(cluster->host.context) > 0;
+    const struct cluster_host *host = &cluster->host;
+    return link_get_peer(replica) != LINK_PEER_COMPACT &&
+           host->replication(host->context).online_replicas <
+               nodes_count_good_replicas(&cluster->nodes, cluster->myself) +
+                   node_is_failed(replica) &&
+           !host->is_online(host->context, replica->address.ip, replica->address.port) &&
+           !host->is_online(host->context, replica->address.ip, replica->other_port) &&
+           host->count_all_keys(host->context) > 0;
 }
 
 /* After a second request, from the same replica or another, writes stay paused: the last offset may
@@ -115,7 +120,7 @@ void manual_failover_requested(struct cluster *cluster, struct cluster_node *rep
         return;
     if (manual_failover_may_be_empty(cluster, replica)) {
         cluster_log(cluster, LOG_WARNING,
-            "Manual failover refused: replica %s may not have completed its first synchronization",
+            "Manual failover refused: replica %s is not in sync with this node",
             node_label(replica).text);
         return;
     }

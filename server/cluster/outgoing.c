@@ -146,7 +146,7 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     if (node != NULL && (type == MESSAGE_PONG ? node->promised == cluster->now
                                               : lease_needs_promise(cluster, node)))
         message.message_flags |= MESSAGE_NO_ELECTION;
-    if (link->peer != LINK_PEER_OTHER)
+    if (link->peer >= LINK_PEER_POSSIBLE)
         message.message_flags |= MESSAGE_COMPACT;
     if (type != MESSAGE_PONG && !link->inbound)
         outgoing_note_ping(cluster, link, type);

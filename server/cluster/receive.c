@@ -248,8 +248,11 @@ static void receive_publish(struct cluster *cluster, struct incoming *in)
 
 static void receive_auth_request(struct cluster *cluster, struct incoming *in)
 {
-    if (in->sender->primary == cluster->myself)
+    if (in->sender->primary == cluster->myself) {
         lease_contested(cluster, in->message);
+        if ((in->message->message_flags & MESSAGE_FORCE_VOTE) != 0)
+            health_note_candidate(cluster);
+    }
     vote_requested(cluster, in->sender, in->message);
 }
 

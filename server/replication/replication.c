@@ -93,6 +93,12 @@ struct cluster_replication replication_for_cluster(void)
         .online_replicas = (unsigned)replicas.online };
 }
 
+bool replication_is_online(const char *ip, int port)
+{
+    struct replica_status status;
+    return ip[0] != '\0' && replicas_find(ip, port, 0, &status);
+}
+
 int replication_stream_database(void)
 {
     if (condition_all() & CONDITION_REPLICA)

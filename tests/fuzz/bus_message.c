@@ -36,6 +36,11 @@ static bool can_save(void *context)
     return true;
 }
 
+static bool is_online(void *context, const char *ip, int port)
+{
+    return true;
+}
+
 static size_t count_all_keys(void *context)
 {
     (void)context;
@@ -105,7 +110,7 @@ static struct cluster *create(bool as_replica, uint64_t *random)
         .allow_replica_migration = true,
         .listen = { .port = 21502, .bus_port = 31502 } };
     struct cluster_host host = { random, make_random, get_replication, count_keys, count_all_keys,
-        can_save };
+        can_save, is_online };
     struct buffer text = { 0 };
     struct topology saved;
     buffer_append_text(&text, members);

@@ -53,6 +53,29 @@ Test(last_copy, new_redis_replica_cannot_take_over_before_it_is_in_sync, CASE_TE
     cr_expect(node_has_role(empty, "slave"));
 }
 
+/* Redis keeps its offset through a reset, which deletes its keys. */
+Test(last_copy, redis_replica_cannot_take_over_just_after_a_reset, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(8, 3, 1, "%srepl-ping-replica-period 60\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 60");
+    node_expect(replica, "OK", "CLUSTER RESET");
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->nodes[i] != replica)
+            node_expect(replica, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(cluster->nodes[i]));
+    wait_until(20000, node_info_is(primary, "connected_slaves", "0") &&
+                          strstr(node_text(replica, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(primary, replica, "slave"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000,
+        node_log_has(primary, "Manual failover refused") || node_has_role(replica, "master"));
+    cr_expect(node_has_role(replica, "slave"));
+}
+
 /* The full sync can't succeed, as the primary wants a password that the replica does not have. */
 static struct node *add_replica_that_cannot_sync(struct cluster *cluster, struct node *primary)
 {
@@ -328,6 +351,70 @@ Test(last_copy, flushed_redis_primary_that_refuses_info_is_not_replaced, CASE_TE
 Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis, CASE_TEST)
 {
     restart_empty_primary(cluster_start_mixed(6, 3, 1, "%s", long_timeout));
+}
+
+/* Redis doesn't vote twice on one primary within two node timeouts. */
+Test(last_copy, primary_without_its_data_takes_no_writes_while_votes_are_refused, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(6, 3, 1, "cluster-node-timeout 4000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 2; i++) {
+        struct node *next = i == 0 ? replica : primary, *old = i == 0 ? primary : replica;
+        wait_until(20000, node_in_sync(next, old) &&
+                              cluster_sees(cluster->nodes[1], next, "slave") &&
+                              cluster_sees(cluster->nodes[2], next, "slave"));
+        node_expect(next, "OK", "CLUSTER FAILOVER");
+        wait_until(20000, node_has_role(next, "master"));
+    }
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    bool accepted = false;
+    wait_until(30000, (accepted |= strcmp(node_text(primary, "SET b new"), "OK") == 0) ||
+                          node_has_role(replica, "master"));
+    cr_expect_not(accepted);
+}
+
+/* The Redis replica would be ahead, but never starts an election while its primary is up. */
+Test(last_copy, replica_does_not_wait_for_redis_to_replace_an_empty_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(4, 1, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1],
+                *redis = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 60");
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_text(replica, "CLIENT KILL TYPE master");
+    wait_until(20000, node_info_is(replica, "master_link_status", "down"));
+    node_expect(primary, "OK", "SET last v");
+    wait_until(20000, node_in_sync(redis, primary));
+    wait_until(20000, strstr(node_text(replica, "CLUSTER SHARDS"),
+                          scratch_printf("%lld",
+                              (long long)node_info_number(redis, "slave_repl_offset"))) != NULL);
+    node_pause(redis);
+    node_kill(primary);
+    node_restart(primary);
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect(node_log_has(replica, "rank #0"));
+    node_resume(redis);
+}
+
+Test(last_copy, paused_replica_applies_the_last_writes_before_it_takes_over, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 60000 WRITE");
+    node_expect(primary, "OK", "SET b last");
+    node_kill(primary);
+    wait_until(20000, cluster_sees(replica, primary, "fail"));
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
 }
 
 /* Valkey is started under the name of redis-server. */

@@ -535,6 +535,11 @@ static bool sim_can_save(void *context)
     return ((const struct sim_node *)context)->disk != SIM_DISK_READ_ONLY;
 }
 
+static bool sim_is_online(void *context, const char *ip, int port)
+{
+    return true;
+}
+
 static size_t sim_count_all_keys(void *context)
 {
     const struct sim_node *node = context;
@@ -685,7 +690,7 @@ static void sim_launch(struct sim *sim, unsigned index)
         .listen = { .port = SIM_PORT, .bus_port = SIM_BUS_PORT },
     };
     struct cluster_host host = { node, sim_random_bytes, sim_replication_state, sim_count_keys,
-        sim_count_all_keys, sim_can_save };
+        sim_count_all_keys, sim_can_save, sim_is_online };
     struct topology saved;
     struct error error = { "" };
     bool is_new = node->saved.len == 0;
