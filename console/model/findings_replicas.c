@@ -325,10 +325,9 @@ static void findings_find_surplus(
         finding_advise(finding_add(findings, row, model, i, "%s: one of them has skipped writes",
                            recovery_describe_surplus(model, i).text),
             "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
-            "keys. "
-            "If clients miss keys, slotctl restore FILE --missing brings them back. If nobody "
-            "needs "
-            "them, stop the replica, and replace it");
+            "keys. If clients miss keys, slotctl restore FILE --missing brings them back; if the "
+            "primary can't store them, fail over to the replica. If nobody needs them, stop the "
+            "replica, and replace it");
     }
 }
 
