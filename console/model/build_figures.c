@@ -72,6 +72,8 @@ static const struct {
 /* The other fields that this file reads. */
 static const char *const info_texts[] = {
     "slave_repl_offset",
+    "repl_keys",
+    "repl_keys_margin",
     "role",
     "master_link_status",
     "master_link_failure",
@@ -257,6 +259,13 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
             reply_field_number(info, info_numbers[i].name, -1);
     }
     build_read_keyspace(info, figures);
+    /* Only slotd answers in the middle of other commands. */
+    int64_t counted = reply_field_number(info, "repl_keys", figures->keys),
+            margin = reply_field_number(info, "repl_keys_margin", 0);
+    figures->keys_margin = counted >= 0 && figures->keys >= 0 && margin >= 0 &&
+                                   counted < INT64_MAX / 4 && margin < INT64_MAX / 4
+                               ? llabs(counted - figures->keys) + margin
+                               : 0;
     build_read_tls(info, figures);
     build_read_aof(info, figures);
     int64_t processed = reply_field_number(info, "slave_repl_offset", -1);

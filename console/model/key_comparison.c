@@ -24,11 +24,13 @@ bool key_comparison_add(struct key_comparison *comparison, struct bytes info, in
     comparison->has_both = true;
     if (!replica->link_up || (replica->evicted > 0 && !comparison->ignores_maxmemory))
         return false;
-    int64_t distance = llabs(primary->offset - replica->offset);
+    int64_t distance = model_keys_in_doubt(primary, replica);
     if (distance < comparison->distance) {
         comparison->distance = distance;
         comparison->missing = model_missing_between(primary, replica);
     }
-    comparison->asks_replica = replica->offset < primary->offset;
+    comparison->asks_replica = replica->offset != primary->offset
+                                   ? replica->offset < primary->offset
+                                   : replica->keys_margin > primary->keys_margin;
     return distance > 0 && now - comparison->started < LIMIT_MS;
 }

@@ -15,7 +15,7 @@ struct key_comparison {
     struct model_figures primary, replica;
     bool has_both, ignores_maxmemory;
     int64_t started;  /* client_now() */
-    int64_t distance; /* in bytes, between the two answers that `missing` is from */
+    int64_t distance; /* model_keys_in_doubt() of the two answers that `missing` is from */
 };
 
 /* replica: NULL if the model doesn't have it. now: client_now(). */

@@ -117,16 +117,19 @@ const char *model_opinion_text(enum model_opinion opinion)
     return texts[opinion];
 }
 
-/* An upper bound on the keys created or deleted between two replication offsets: a key takes at
- * least 7 bytes in the stream. */
+/* A key takes at least 7 bytes in the stream. */
+int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b)
+{
+    enum { KEY_BYTES = 7 };
+    return llabs(a->offset - b->offset) / KEY_BYTES + a->keys_margin + b->keys_margin;
+}
+
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica)
 {
-    enum { KEY_BYTES = 7 };
     if (primary->keys < 0 || replica->keys < 0)
         return 0;
-    int64_t missing =
-        primary->keys - replica->keys - llabs(primary->offset - replica->offset) / KEY_BYTES;
+    int64_t missing = primary->keys - replica->keys - model_keys_in_doubt(primary, replica);
     return missing > 0 ? missing : 0;
 }
 
@@ -178,7 +181,7 @@ bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
     return own->replid[0] != '\0' && strcmp(own->replid, its->replid) == 0 &&
-           own->offset == its->offset && its->keys >= 0 && own->keys > its->keys &&
+           own->offset == its->offset && model_missing_between(own, its) > 0 &&
            own->keys - own->expires > its->keys - its->expires;
 }
 

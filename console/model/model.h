@@ -162,6 +162,8 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
+/* An upper bound on the keys created or deleted between these two answers of one shard. */
+int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b);
 /* How many more keys this replica has than its primary, which has not deleted them in the stream.
  * 0: none, or not known. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);

@@ -77,7 +77,8 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 
 /* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
-    int64_t keys, expires;                               /* of all databases */
+    int64_t keys, expires; /* of all databases */
+    int64_t keys_margin;   /* by this much, `keys` may differ from the count at `offset` */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
     int64_t memory_swapped;                              /* bytes; -1: not reported */
     int64_t host_memory;                                 /* bytes that its host has */

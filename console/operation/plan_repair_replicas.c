@@ -74,6 +74,9 @@ bool plan_repair_copy(const struct repair *repair)
     if (replica == MODEL_NOBODY || model_missing_keys(model, model->nodes[replica]) == 0)
         return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
     int primary = model_find_id(model, &model->nodes[replica]->primary);
+    if (model->nodes[primary]->figures.busy_script[0] != '\0')
+        return error_set(repair->error, "%s can't send a copy of its data until its %s has ended",
+            finding_node_name(model, primary).text, model->nodes[primary]->figures.busy_script);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_MEET, node, peer);

@@ -9,8 +9,10 @@
 #include "server/replication/role.h"
 #include "server/replication/stream_hold.h"
 #include "server/request/condition.h"
+#include "server/request/executor.h"
 #include "server/request/info.h"
 #include "server/stats/stats.h"
+#include "server/store/turn.h"
 #include "server/sys/clock.h"
 
 #include "common/memory.h"
@@ -110,8 +112,22 @@ static void replication_info_add_replicas(struct buffer *out)
     free(replicas);
 }
 
+/* INFO runs beside other commands, so the key count and the offset are from different moments.
+ * Tools that compare a replica with its primary need to know by how much they may differ. settled:
+ * turn_key_changes(true) before any offset was read. */
+static void replication_info_add_keys(struct buffer *out, uint64_t settled)
+{
+    const struct store *store = executor_count() ? executor_at(0)->store : NULL;
+    int64_t keys = 0;
+    for (unsigned database = 0; store && database < store_databases(store); database++)
+        keys += store_visible_key_count(store, database);
+    buffer_printf(out, "repl_keys:%lld\r\nrepl_keys_margin:%llu\r\n", (long long)keys,
+        (unsigned long long)(turn_key_changes(false) - settled));
+}
+
 static void replication_info_add_replication(struct buffer *out)
 {
+    uint64_t settled = turn_key_changes(true);
     struct primary_target target = role_target();
     struct journal_history history = journal_history(journal);
     struct journal_backlog backlog = journal_backlog(journal);
@@ -129,6 +145,7 @@ static void replication_info_add_replication(struct buffer *out)
         "repl_backlog_first_byte_offset:%lld\r\nrepl_backlog_histlen:%lld\r\n",
         backlog.active, backlog.size, backlog.active ? (long long)backlog.first_offset : 0LL,
         backlog.active ? (long long)backlog.length : 0LL);
+    replication_info_add_keys(out, settled);
 }
 
 static void replication_info_add_stats(struct buffer *out)

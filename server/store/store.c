@@ -5,6 +5,7 @@
 #include "server/store/lazy.h"
 #include "server/store/slot_export.h"
 #include "server/store/slot_weights.h"
+#include "server/store/turn.h"
 #include "server/type/expiry_index.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -68,9 +69,11 @@ static void store_count_change(
 {
     unsigned database = store_slot_database(store, slot);
     struct store_tally *tally = &store->tallies[database * TALLIES + store_thread_tally()];
-    if (keys)
+    if (keys) {
+        turn_count_key_changes((uint64_t)llabs(keys));
         atomic_fetch_add_explicit(
-            slot->hidden ? &tally->hidden_keys : &tally->keys, keys, memory_order_relaxed);
+            slot->hidden ? &tally->hidden_keys : &tally->keys, keys, memory_order_release);
+    }
     if (expires)
         atomic_fetch_add_explicit(
             slot->hidden ? &tally->hidden_expires : &tally->expires, expires, memory_order_relaxed);

@@ -11,10 +11,12 @@ struct turn_runner {
     struct slot_lock lock;
     unsigned depth;          /* of nested turns; only the runner's thread uses it */
     _Atomic uint64_t number; /* of turns so far; written by the runner's thread */
-    uint64_t long_number;    /* of the last turn that could not be stopped; guarded by `stopping` */
-    bool is_watched;         /* constant once there are threads */
-    uint64_t seen_number;    /* `number` when turn_longest last saw it change, and when that was; */
-    int64_t seen_ms;         /* both used by the cluster's thread */
+    /* Keys that it has created or deleted, so far and before its current turn; written by its thread. */
+    _Atomic uint64_t key_changes, settled_changes;
+    uint64_t long_number; /* of the last turn that could not be stopped; guarded by `stopping` */
+    bool is_watched;      /* constant once there are threads */
+    uint64_t seen_number; /* `number` when turn_longest last saw it change, and when that was; */
+    int64_t seen_ms;      /* both used by the cluster's thread */
 } __attribute__((aligned(64))); /* a cache line of its own */
 
 /* The first `count` runners are in use, until the process ends. Writers of `count` hold
@@ -68,8 +70,27 @@ void turn_end(struct turn_runner *runner)
     if (--runner->depth > 0)
         return;
     current = NULL;
+    if (atomic_load_explicit(&suspended, memory_order_relaxed) == 0)
+        atomic_store_explicit(&runner->settled_changes,
+            atomic_load_explicit(&runner->key_changes, memory_order_relaxed), memory_order_release);
     memory_usage_end_turn();
     slot_lock_release(&runner->lock);
+}
+
+void turn_count_key_changes(uint64_t keys)
+{
+    if (current)
+        atomic_store_explicit(&current->key_changes,
+            atomic_load_explicit(&current->key_changes, memory_order_relaxed) + keys,
+            memory_order_relaxed);
+}
+
+uint64_t turn_key_changes(bool only_settled)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < atomic_load(&count); i++)
+        sum += atomic_load(only_settled ? &runners[i].settled_changes : &runners[i].key_changes);
+    return sum;
 }
 
 void turn_await_script(void)

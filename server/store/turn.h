@@ -34,6 +34,12 @@ struct turn_runner *turn_runner_create(void);
 void turn_begin(struct turn_runner *runner);
 void turn_end(struct turn_runner *runner);
 
+/* The current turn, if there is one, is about to create or delete so many keys. */
+void turn_count_key_changes(uint64_t keys);
+/* Their total since the start. only_settled: without those that may not be in the journal yet,
+ * because their turn or a suspended command is under way. Any thread. */
+uint64_t turn_key_changes(bool only_settled);
+
 /* For runners that serve clients: turn_longest includes them. Before any thread. */
 void turn_watch(struct turn_runner *runner);
 /* The longest time that a watched runner has been in its current turn, in ms, as observed by

@@ -3,6 +3,7 @@
 #include "common/slot.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/terminal.h"
@@ -144,6 +145,21 @@ static void incomplete_replicas_copy_their_data_again(void)
 }
 
 TEST_BOTH(console_takeover, incomplete_replicas_copy_their_data_again, VARIANT_TEST)
+
+/* slotd answers INFO in the middle of a script, whose writes aren't in the stream yet. */
+Test(console_takeover, keys_of_a_running_script_are_not_missing_on_the_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    wait_until(20000, node_in_sync(replica, primary));
+    struct raw *raw = raw_open(node_port(primary));
+    raw_send_text(raw, "EVAL \"redis.call('SET', KEYS[1], 1) while true do end\" 1 k\r\n");
+    wait_until(20000, node_info_number(primary, "repl_keys") == 1);
+    slotctl("-p %d check", node_port(replica));
+    cr_expect(slotctl_printed("slots served"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("is missing"), "%s", slotctl_output);
+    node_kill(primary);
+}
 
 /* Each write is long enough to have created more keys than the replica is missing. */
 Test(console_takeover, writes_do_not_hide_that_a_replica_is_incomplete, CASE_TEST)

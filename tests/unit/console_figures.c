@@ -125,7 +125,8 @@ static const char whole_info[] =
     "master_last_io_seconds_ago:43\r\nmaster_sync_in_progress:1\r\nslave_repl_offset:44\r\n"
     "master_link_down_since_seconds:45\r\nmaster_link_failure:refused\r\nconnected_slaves:1\r\n"
     "min_slaves_good_slaves:1\r\nslave0:ip=127.0.0.1,port=7004,state=online,offset=40,lag=0\r\n"
-    "master_repl_offset:46\r\nrepl_backlog_size:47\r\n\r\n# CPU\r\nused_cpu_sys:48.1\r\n\r\n"
+    "repl_keys_margin:2\r\nmaster_repl_offset:46\r\nrepl_backlog_size:47\r\n\r\n# "
+    "CPU\r\nused_cpu_sys:48.1\r\n\r\n"
     "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=0";
 
 Test(console_figures, info_that_is_cut_says_the_same)
