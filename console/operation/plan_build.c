@@ -12,6 +12,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
+#include "console/model/recovery_text.h"
 #include "console/model/spare.h"
 #include "console/operation/plan_method.h"
 #include <stdarg.h>
@@ -475,6 +476,25 @@ static void plan_build_note_rdb_format(
             target->figures.version);
 }
 
+/* Between slotd and other servers, it depends on the data. */
+static void plan_build_note_replicas(struct plan *plan, const struct model *model, int to, int from)
+{
+    static const char risk[] = "won't have them";
+    for (int n = 0; n < (int)model->node_count && strstr(plan->notes, risk) == NULL; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (plan_primary_of(model, n) == to &&
+            model_node_reads_only_some(node, model->nodes[from]) &&
+            !model_node_reads_all(node, model->nodes[to]))
+            plan_note(plan,
+                "warning: replica %s (%s) may be unable to read keys of newer types, such as "
+                "hashes "
+                "with field expiry or vector sets. If %s receives any, the replica %s, and a "
+                "failover would lose them. Run slotctl check after the move",
+                finding_node_name(model, n).text, node->figures.version,
+                finding_node_name(model, to).text, risk);
+    }
+}
+
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -489,6 +509,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
         plan_note_unsaved(plan, model, move.to, move.from);
         plan_build_note_older_target(plan, model, move.to, move.from);
         plan_build_note_rdb_format(plan, model, move.to, move.from);
+        plan_build_note_replicas(plan, model, move.to, move.from);
     }
 }
 
@@ -601,12 +622,17 @@ static bool plan_build_reads_payloads(
 
 /* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
  * stops the move, but a replica skips them, and still appears to be in sync. */
-static bool plan_build_check_receivers(
+static bool plan_build_check_replicas(
     const struct model *model, const struct plan_build_move *move, struct error *error)
 {
     const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
+        if (plan_primary_of(model, n) == move->from && model_surplus_keys(model, node) > 0)
+            return error_set(error,
+                "%s, and a move could leave them behind. slotctl check shows how to keep them; if "
+                "nobody needs them, stop the replica first",
+                recovery_describe_surplus(model, n).text);
         if (plan_primary_of(model, n) != move->to)
             continue;
         if (capacity_lacks_database(node, source))
@@ -634,7 +660,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
-                                        !plan_build_check_receivers(model, &move, error)))) {
+                                        !plan_build_check_replicas(model, &move, error)))) {
             plan_free(plan);
             return false;
         }

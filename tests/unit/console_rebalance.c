@@ -204,10 +204,22 @@ Test(console_rebalance, no_keys_move_to_a_shard_whose_replica_cannot_read_them)
     expect_plan_refused(rebalance(NULL, "7002=0.5", NULL), &error, "replica 7004 (valkey 8.1.1)");
     cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
     set_version(7002, "slotd 1.0.0");
-    cr_expect(rebalance(NULL, "7002=0.5", NULL), "%s", error.text);
+    cr_assert(rebalance(NULL, "7002=0.5", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "replica 7004 (valkey 8.1.1) may be unable to read keys of newer");
     setting_keep(&model->nodes[fake_cluster_find(model, 7002)]->settings, BYTES("rdb-format"),
         BYTES("valkey"));
     expect_plan_refused(rebalance(NULL, "7002=0.5", NULL), &error, "with rdb-format valkey");
+}
+
+Test(console_rebalance, no_slots_leave_a_shard_whose_replica_has_more_keys, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    struct model_figures *its = &model->nodes[fake_cluster_find(model, 7001)]->figures,
+                         *own = &model->nodes[fake_cluster_find(model, 7004)]->figures;
+    own->keys = its->keys + 9;
+    own->offset = its->offset;
+    strcpy(own->replid, its->replid);
+    expect_plan_refused(rebalance(NULL, "7001=0.5", NULL), &error, "7004 has 9 keys more");
 }
 
 /* 7001 has two replicas, so one would migrate to 7003 once that has a slot. */
