@@ -187,7 +187,7 @@ static enum applier_result applier_run_turns(
             session_leave_queues(&applier->session, true);
             return APPLY_STOPPED;
         }
-        if (pause_is_on()) {
+        if (pause_is_on() && !applier->ignores_pause) {
             turn_end(applier->executor->turn);
             session_leave_queues(&applier->session, false);
             return APPLY_PAUSED;

@@ -17,6 +17,7 @@ struct applier {
     int64_t written_offset; /* at which the last write ended; 0: not known */
     size_t written;         /* the same in the input, until that is in the journal */
     bool wants_ack;         /* the primary has sent REPLCONF GETACK */
+    bool ignores_pause;     /* applies writes despite CLIENT PAUSE */
 };
 
 enum applier_result {

@@ -119,21 +119,23 @@ static bool primary_stream_has_failed(void)
 }
 
 /* The connection has ended, and a client's script or CLIENT PAUSE may keep the last writes of the
- * primary from being applied. They may never be sent again, so the script is killed, and a short
- * pause is awaited. */
+ * primary from being applied. They may never be sent again, so the script is killed, and the pause
+ * is ignored. */
 static enum applier_result primary_stream_apply_rest(
     struct primary_stream *stream, enum applier_result result, struct error *error)
 {
-    enum { LIMIT_MS = 5000, PAUSE_MS = 2 };
+    enum { LIMIT_MS = 5000, RETRY_MS = 2 };
     int64_t end = clock_monotonic_ms() + LIMIT_MS;
-    while ((result == APPLY_WAIT || (result == APPLY_PAUSED && stream->socket->input.len > 0)) &&
-           clock_monotonic_ms() < end) {
-        if (result == APPLY_WAIT)
+    stream->applier.ignores_pause = true;
+    while ((result == APPLY_WAIT || result == APPLY_PAUSED) && clock_monotonic_ms() < end) {
+        if (result == APPLY_WAIT) {
             busy_script_end_readers();
-        primary_socket_sleep(stream->socket->wake, stream->socket->generation, PAUSE_MS);
+            primary_socket_sleep(stream->socket->wake, stream->socket->generation, RETRY_MS);
+        }
         result = applier_run(
             &stream->applier, &stream->socket->input, stream->socket->generation, error);
     }
+    stream->applier.ignores_pause = false;
     return result;
 }
 

@@ -411,8 +411,6 @@ Test(last_copy, paused_replica_applies_the_last_writes_before_it_takes_over, CAS
     node_expect(replica, "OK", "CLIENT PAUSE 60000 WRITE");
     node_expect(primary, "OK", "SET b last");
     node_kill(primary);
-    wait_until(20000, cluster_sees(replica, primary, "fail"));
-    node_expect(replica, "OK", "CLIENT UNPAUSE");
     wait_until(20000, node_has_role(replica, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
 }
