@@ -320,7 +320,9 @@ void election_check(struct cluster *cluster)
             "'cluster-replica-validity-factor' configuration option.");
         return;
     }
-    if (cluster->now - election->start_time > timeout * 2)
+    /* A primary without its data would begin to serve clients in a pause between two elections. */
+    if (cluster->now - election->start_time >
+        (replication.primary_lost_data ? timeout : timeout * 2))
         election_schedule(cluster, &replication);
     if (election->requested) {
         if (cluster->now - election->start_time <= timeout)

@@ -10,8 +10,8 @@
  *
  * After its start it waits longer until its replicas have asked it for a synchronization. A
  * replica that has more data takes its place instead, and would lack the writes of that time. So
- * it also waits for as long as such a replica asks for votes, which Redis refuses for two node
- * timeouts after an earlier failover. An election lasts no longer than that.
+ * it also waits for as long as such a replica asks for votes, which may be long: other primaries may
+ * still be down, and Redis refuses for two node timeouts after an earlier failover.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). For that it must

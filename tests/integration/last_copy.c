@@ -377,6 +377,29 @@ Test(last_copy, primary_without_its_data_takes_no_writes_while_votes_are_refused
     cr_expect_not(accepted);
 }
 
+/* The replica's first election has expired by the time a majority can vote. */
+Test(last_copy, primary_without_its_data_is_replaced_although_the_majority_returns_late, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 3; i++)
+        wait_until(20000, node_in_sync(cluster->nodes[3 + i], cluster->nodes[i]));
+    for (int i = 2; i >= 0; i--)
+        node_pause(cluster->nodes[i]);
+    for (int i = 0; i < 3; i++)
+        node_kill(cluster->nodes[i]);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "Starting a failover election"));
+    assert_for(9500, !node_has_role(replica, "master"));
+    node_restart(cluster->nodes[1]);
+    node_restart(cluster->nodes[2]);
+    bool accepted = false;
+    wait_until(30000, (accepted |= strcmp(node_text(primary, "SET b new"), "OK") == 0) ||
+                          node_has_role(replica, "master"));
+    cr_expect_not(accepted);
+}
+
 /* The Redis replica would be ahead, but never starts an election while its primary is up. */
 Test(last_copy, replica_does_not_wait_for_redis_to_replace_an_empty_primary, CASE_TEST)
 {
