@@ -53,6 +53,7 @@ void applier_free(struct applier *applier)
 
 void applier_reset(struct applier *applier, int database)
 {
+    applier->ignores_pause = false;
     transaction_discard(&applier->session);
     session_leave_queues(&applier->session, true);
     resp_reader_reset(&applier->reader);

@@ -165,6 +165,7 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
         primary_stream_flush_acks(stream);
         if (result == APPLY_WAIT && (input->len > PAUSED_INPUT_MAX || primary_stream_has_failed()))
             busy_script_end_readers();
+        stream->applier.ignores_pause = result == APPLY_PAUSED && primary_stream_has_failed();
         if (result == APPLY_PAUSED && input->len > PAUSED_INPUT_MAX) {
             primary_socket_sleep(stream->socket->wake, stream->socket->generation, PAUSED_MS);
             stream->received_ms = clock_monotonic_ms();

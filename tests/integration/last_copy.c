@@ -426,16 +426,26 @@ Test(last_copy, replica_does_not_wait_for_redis_to_replace_an_empty_primary, CAS
     node_resume(redis);
 }
 
-Test(last_copy, paused_replica_applies_the_last_writes_before_it_takes_over, CASE_TEST)
+static void replace_primary_while_paused(void (*fail)(struct node *node))
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct cluster *cluster = cluster_start(3, 1, "");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CLIENT PAUSE 60000 WRITE");
     node_expect(primary, "OK", "SET b last");
-    node_kill(primary);
+    fail(primary);
     wait_until(20000, node_has_role(replica, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
+}
+
+Test(last_copy, paused_replica_applies_the_last_writes_of_a_killed_primary, CASE_TEST)
+{
+    replace_primary_while_paused(node_kill);
+}
+
+Test(last_copy, paused_replica_applies_the_last_writes_of_a_hung_primary, LONG_TEST)
+{
+    replace_primary_while_paused(node_pause);
 }
 
 /* Valkey is started under the name of redis-server. */
