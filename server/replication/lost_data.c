@@ -64,12 +64,10 @@ bool lost_data_primary_lacks_documents(void)
     return json_was_used() && atomic_load(&primary_lacks_json);
 }
 
-/* Whether `keys` is less than this percentage of the local keys. */
-static bool lost_data_is_less(uint64_t keys, unsigned percent)
+static bool lost_data_is_clearly_less(uint64_t keys)
 {
     uint64_t here = data_set_count_keys();
-    return data_set_synced_offset() >= 0 && here > 0 &&
-           keys <= here / 100 * percent + here % 100 * percent / 100;
+    return here > 0 && keys <= here / 100 * CLEARLY_LESS + here % 100 * CLEARLY_LESS / 100;
 }
 
 /* The value after "\nname:" up to the end of the line or a comma; empty if it is not there. */
@@ -198,7 +196,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     enum lack lack = lost_data_compare(question, offset - 1);
     if (is_present || is_past)
         return lack;
-    bool is_older = offset > 0 ? lack == LACK_YES : lost_data_is_less(answer->keys, CLEARLY_LESS);
+    bool is_older = offset > 0 ? lack == LACK_YES : lost_data_is_clearly_less(answer->keys);
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
@@ -251,6 +249,8 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
     const struct journal_history *history = question->history;
     if (lost_data_primary_lacks_documents())
         return false; /* it has skipped the JSON commands in the stream */
+    if (lost_data_find_number(info, "\nunexpected_error_replies:") > 0)
+        return false; /* as a replica, it has skipped other commands */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
            lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
@@ -292,12 +292,11 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    if (!processes->followed[0] && !lost_data_is_less(answer->keys, CLEARLY_LESS))
+    if (!processes->followed[0] && !lost_data_is_clearly_less(answer->keys))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
            ((answer->loaded == LOADED_NOTHING || answer->has_other_origin) &&
-               answer->uptime <= DATA_SET_EMPTY_YOUNG_S &&
-               lost_data_is_less(answer->keys, CLEARLY_LESS));
+               answer->uptime <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
 static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_question *question,
@@ -321,7 +320,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     struct node_id own_origin = data_set_origin();
     answer.has_other_origin = !processes->followed[0] && origin.len > 0 &&
                               !bytes_is(origin, own_origin.text) &&
-                              lost_data_is_less(answer.keys, CLEARLY_LESS);
+                              lost_data_is_clearly_less(answer.keys);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
@@ -330,8 +329,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     if (!has_data || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
         /* The files may be a backup from before a FLUSHALL that the primary has executed. */
-        bool may_be_backup =
-            !processes->followed[0] && lost_data_is_less(answer.keys, CLEARLY_LESS);
+        bool may_be_backup = !processes->followed[0] && lost_data_is_clearly_less(answer.keys);
         return has_data && (may_be_backup || !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
                    : LOST_DATA_NONE;

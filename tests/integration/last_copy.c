@@ -978,6 +978,35 @@ Test(last_copy, replaced_primary_saves_writes_that_its_successor_lacks, LONG_TES
 }
 
 /* The operator wants to undo a FLUSHALL. The new primary does have all writes of the backup. */
+static void return_to_redis_successor(bool flushes)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(8, 3, 1, "repl-diskless-sync-delay 0\nappendonly yes\n");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    if (!flushes)
+        node_expect(first, "1", "HSETEX b EX 1000 FIELDS 1 f v");
+    wait_until(20000, node_in_sync(second, first));
+    node_kill(first);
+    wait_until(20000, node_has_role(second, "master"));
+    if (flushes)
+        node_expect(second, "OK", "FLUSHALL");
+    node_restart(first);
+    wait_until(20000, node_in_sync(first, second));
+    cr_expect_eq(count_copies(first), 1);
+}
+
+/* Redis 7.0 announces no shard ID, and skips HSETEX. */
+Test(last_copy, keys_are_saved_if_a_redis_successor_has_far_fewer, LONG_TEST)
+{
+    return_to_redis_successor(true);
+}
+
+Test(last_copy, keys_are_saved_if_a_redis_successor_has_skipped_a_write, LONG_TEST)
+{
+    return_to_redis_successor(false);
+}
+
 Test(last_copy, a_backup_is_saved_before_the_flushed_shard_replaces_it)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");
