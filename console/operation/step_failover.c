@@ -62,9 +62,10 @@ static void step_failover_on_role(
             operation, "the failover on %s timed out; retrying", step_node_name(operation, node));
         step_failover_order(operation);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail(operation, error != NULL ? error
-                                                    : "the majority of primaries didn't vote for "
-                                                      "it, or the primary didn't answer in time");
+        step_failover_fail(
+            operation, error != NULL ? error
+                                     : "the majority of primaries didn't vote for it, or the "
+                                       "primary refused or didn't answer in time; see their logs");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }

@@ -118,7 +118,8 @@ void manual_failover_requested(struct cluster *cluster, struct cluster_node *rep
         return;
     if (manual_failover_may_be_empty(cluster, replica)) {
         cluster_log(cluster, LOG_WARNING,
-            "Manual failover refused: replica %s is not in sync with this node",
+            "Manual failover refused: replica %s is not known to be in sync. If it replicates from "
+            "another address than it announces, all other replicas must be online or forgotten",
             node_label(replica).text);
         return;
     }
