@@ -47,6 +47,7 @@ struct cluster_view {
     struct slot_set leftovers;    /* see ownership.c; a replica has none */
     bool awaits_successor;        /* see node_role_awaits_successor() */
     bool ok;
+    bool starting; /* it has not been ok since the start of this process */
     bool allow_reads_when_down, require_full_coverage;
     uint64_t current_epoch;
     unsigned size; /* primaries with slots */

@@ -4,6 +4,7 @@
  * and keeps up. This file also decides which files are read, and when; data_set.c reads them. */
 #include "server/persistence/persistence.h"
 
+#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
@@ -370,6 +371,16 @@ bool persistence_reload_aof(struct error *error)
 
 /* ---- INFO ---- */
 
+/* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION LOAD. Those are no
+ * reason for a replica with more data to give up (replication/lost_data.c). */
+static bool persistence_has_served(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool has_served = view == NULL || !view->starting;
+    current_view_release(view);
+    return has_served;
+}
+
 static void persistence_info(struct buffer *out)
 {
     struct aof_info info;
@@ -405,7 +416,8 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
-    buffer_printf(out, "changes_since_load:%llu\r\n", (unsigned long long)saves.changes_since_load);
+    buffer_printf(out, "changes_since_load:%llu\r\n",
+        persistence_has_served() ? (unsigned long long)saves.changes_since_load : 0);
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");

@@ -391,6 +391,9 @@ Test(last_copy, primary_without_its_data_is_replaced_although_the_majority_retur
         node_kill(cluster->nodes[i]);
     node_restart(primary);
     wait_until(20000, node_log_has(replica, "Starting a failover election"));
+    node_expect(primary, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
+    cr_expect_eq(node_info_number(primary, "changes_since_load"), 0);
     assert_for(9500, !node_has_role(replica, "master"));
     node_restart(cluster->nodes[1]);
     node_restart(cluster->nodes[2]);
