@@ -134,9 +134,9 @@ static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id
     return false;
 }
 
-/* A replica that has skipped JSON commands continues at its offset after a restart, and would then
+/* A replica that has skipped commands continues at its offset after a restart, and would then
  * appear to be complete. Only slotd asks for a full sync when it replaces another server. */
-static int rolling_check_json(
+static int rolling_check_replicas(
     struct cli *cli, const struct cli_nodes *nodes, const char *program, bool prints_notes)
 {
     const struct model *model = cli->model;
@@ -154,6 +154,17 @@ static int rolling_check_json(
                 "slotctl import --follow",
                 finding_node_name(model, primary).text, program);
         enum replica_json json = replica_json_of(model, node);
+        if (to_slotd && restarts && !model_node_is_slotd(node))
+            continue;
+        if (json != REPLICA_JSON_LACKS && model_node_has_skipped_writes(node))
+            return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, r).text,
+                recovery_skipped_advice);
+        if (json != REPLICA_JSON_LACKS && model_missing_keys(model, node) > 0 &&
+            !replica_json_explains_missing_keys(model, r))
+            return cli_fail(cli, CLI_PROBLEM,
+                "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "
+                "shows how to repair that",
+                finding_node_name(model, r).text);
         if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
             continue;
         struct finding_text risk = replica_json_describe(model, r, primary);
@@ -231,7 +242,7 @@ static int rolling_guard(struct cli *cli, const struct cli_node *node, const cha
         return cli_fail(
             cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name, error.text);
     int code = rolling_check_disks(cli, &one);
-    return code == CLI_DONE ? rolling_check_json(cli, &one, program, false) : code;
+    return code == CLI_DONE ? rolling_check_replicas(cli, &one, program, false) : code;
 }
 
 /* A command that restarts the old program succeeds, too. */
@@ -488,7 +499,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE)
         code = rolling_check_disks(cli, &nodes);
     if (code == CLI_DONE)
-        code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO], true);
+        code = rolling_check_replicas(cli, &nodes, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);

@@ -294,13 +294,21 @@ static void findings_find_incomplete(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int64_t count = model_missing_keys(model, node);
-        if (count == 0 || replica_json_explains_missing_keys(model, i))
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool has_skipped = primary != MODEL_NOBODY && finding_has_figures(node) &&
+                           node->figures.link_up && model_node_has_skipped_writes(node);
+        if ((count == 0 && !has_skipped) || replica_json_explains_missing_keys(model, i))
             continue;
-        int primary = model_find_id(model, &node->primary);
         if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||
             capacity_lacks_database(node, model->nodes[primary]))
             continue; /* has its own finding; it couldn't load the copy that this repair makes */
         const struct model_figures *its = &model->nodes[primary]->figures;
+        if (count == 0) {
+            finding_advise(finding_add(findings, row, model, i, "%s",
+                               recovery_describe_skipped(model, i).text),
+                "%s", recovery_skipped_advice);
+            continue;
+        }
         struct finding *finding = finding_add(findings, row, model, i,
             "replica %s is missing %s of the %s of its primary %s: if it takes over, they are lost",
             finding_node_name(model, i).text, format_count(&missing, count),

@@ -19,7 +19,8 @@ struct model_shard_keys {
     struct node_id primary;        /* the same */
     int64_t keys, expires, offset; /* as last reported */
     unsigned slots;
-    int64_t missing_since; /* client_now() when a new process had fewer keys; 0: none has */
+    struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
+    int64_t missing_since;     /* client_now() when a new process had fewer keys; 0: none has */
 };
 
 static struct model_shard_keys *lost_keys_of(struct model *model, unsigned number)
@@ -44,10 +45,12 @@ static int64_t lost_keys_count_kept(
 }
 
 /* Keys with an expiry may have expired meanwhile. A replica that has followed the old primary
- * beyond its last answer has also applied the clients' deletions. */
+ * beyond its last answer has also applied the clients' deletions, unless it has skipped writes. */
 static bool lost_keys_lacks(const struct model_shard_keys *had, const struct model_node *primary)
 {
-    if (!node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 &&
+    bool has_skipped =
+        model_node_has_skipped_writes(primary) || node_id_equal(&had->incomplete, &primary->id);
+    if (!node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 && !has_skipped &&
         primary->figures.offset > had->offset)
         return false;
     int64_t few = had->keys / FEW_OF > FEW ? had->keys / FEW_OF : FEW;
@@ -94,7 +97,12 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
                 continue;
             lost_keys_log(model, shard, had, wall);
         }
+        struct node_id incomplete = same ? had->incomplete : (struct node_id){ "" };
+        for (unsigned m = 0; m < shard->member_count; m++)
+            if (model_missing_keys(model, model->nodes[shard->members[m]]) > FEW)
+                incomplete = model->nodes[shard->members[m]]->id;
         *had = (struct model_shard_keys){ .primary = primary->id,
+            .incomplete = incomplete,
             .keys = primary->figures.keys,
             .expires = primary->figures.expires,
             .offset = primary->figures.offset,

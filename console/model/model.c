@@ -133,35 +133,44 @@ int64_t model_missing_between(
     return missing > 0 ? missing : 0;
 }
 
-/* The figures of the replica's primary; NULL unless the two are connected and can be compared. */
-static const struct model_figures *model_figures_to_compare(
+/* The replica's primary; NULL unless the two are connected and can be compared. */
+static const struct model_node *model_primary_to_compare(
     const struct model *model, const struct model_node *replica)
 {
-    int index = model_find_id(model, &replica->primary);
-    const struct model_figures *own = &replica->figures;
-    if (!replica->replica || index == MODEL_NOBODY || replica->contact != MODEL_ANSWERED ||
-        model->nodes[index]->contact != MODEL_ANSWERED)
+    int index = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
         return NULL;
-    const struct model_figures *its = &model->nodes[index]->figures;
-    return own->link_up && !own->loading && !its->loading ? its : NULL;
+    const struct model_node *primary = model->nodes[index];
+    return replica->contact == MODEL_ANSWERED && primary->contact == MODEL_ANSWERED &&
+                   replica->figures.link_up && !replica->figures.loading &&
+                   !primary->figures.loading
+               ? primary
+               : NULL;
 }
 
 /* A replica may be allowed to evict keys by itself. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
 {
-    const struct model_figures *its = model_figures_to_compare(model, replica);
-    return its != NULL && (replica->figures.evicted <= 0 || model_node_ignores_maxmemory(replica))
-               ? model_missing_between(its, &replica->figures)
+    const struct model_node *primary = model_primary_to_compare(model, replica);
+    return primary != NULL &&
+                   (replica->figures.evicted <= 0 || model_node_ignores_maxmemory(replica))
+               ? model_missing_between(&primary->figures, &replica->figures)
                : 0;
 }
 
-/* A primary that has restarted has another replication ID. */
+/* A primary that has restarted has another replication ID. If the primary is known to have skipped
+ * writes that the replica could read, writes in transit aren't accepted as an explanation. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
 {
-    const struct model_figures *its = model_figures_to_compare(model, replica);
-    return its != NULL && strcmp(its->replid, replica->figures.replid) == 0
-               ? model_missing_between(&replica->figures, its)
-               : 0;
+    const struct model_node *primary = model_primary_to_compare(model, replica);
+    if (primary == NULL || strcmp(primary->figures.replid, replica->figures.replid) != 0)
+        return 0;
+    int64_t more = replica->figures.keys - primary->figures.keys;
+    bool is_likely =
+        model_node_has_skipped_writes(primary) && !model_node_reads_all(primary, replica);
+    return is_likely && more > 0 && primary->figures.keys >= 0
+               ? more
+               : model_missing_between(&replica->figures, &primary->figures);
 }
 
 /* Until it has synchronized, it has the replication ID of its previous primary. */

@@ -145,6 +145,11 @@ bool model_node_reads_all(const struct model_node *node, const struct model_node
     return model_node_reads(node, other) && !model_node_reads_only_some(node, other);
 }
 
+bool model_node_has_skipped_writes(const struct model_node *node)
+{
+    return node->figures.has_rejected && !model_node_is_slotd(node);
+}
+
 bool model_node_ignores_maxmemory(const struct model_node *node)
 {
     return strcmp(node->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "yes") == 0;

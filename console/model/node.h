@@ -341,6 +341,8 @@ bool model_version_adapts_sync(const char *primary, const char *replica);
 bool model_node_reads_only_some(const struct model_node *node, const struct model_node *other);
 /* Whether the node reads the other's data, whatever that contains. */
 bool model_node_reads_all(const struct model_node *node, const struct model_node *other);
+/* Whether it has rejected a replicated command, and continued. slotd would resynchronize. */
+bool model_node_has_skipped_writes(const struct model_node *node);
 /* Whether it is known not to evict keys while it is a replica. */
 bool model_node_ignores_maxmemory(const struct model_node *node);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show

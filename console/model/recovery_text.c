@@ -36,6 +36,20 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
     return text;
 }
 
+struct finding_text recovery_describe_skipped(const struct model *model, int replica)
+{
+    struct finding_text text;
+    text_print(text.text, sizeof text.text,
+        "replica %s has rejected a replicated command, so it may lack writes",
+        finding_node_name(model, replica).text);
+    return text;
+}
+
+const char recovery_skipped_advice[] =
+    "a restart doesn't bring back what it has skipped, so use slotctl replace with an empty node "
+    "that runs the same server as its primary. If its log shows that the command was harmless, or "
+    "it has had a full sync since, run CONFIG RESETSTAT on it instead";
+
 struct finding_text recovery_describe_strays(
     const struct model *model, const struct recovery *recovery)
 {

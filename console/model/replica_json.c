@@ -59,7 +59,7 @@ enum replica_json replica_json_of(const struct model *model, const struct model_
         return model_node_is_lost(model->nodes[primary])
                    ? replica_json_compare_if_used(replica, model->nodes[primary])
                    : replica_json_compare(replica, model->nodes[primary]);
-    if (replica->figures.has_rejected && !model_node_is_slotd(replica))
+    if (model_node_has_skipped_writes(replica))
         return REPLICA_JSON_LACKS;
     enum replica_json least = REPLICA_JSON_SAME;
     for (size_t i = 0; i < model->node_count; i++) {

@@ -75,10 +75,8 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
             "slotctl can't tell whether JSON documents would be lost, because it can't read INFO "
             "on %s",
             finding_node_name(model, other->figures_at == 0 ? primary : replica).text);
-    else if (node->figures.has_rejected && !model_node_is_slotd(node))
-        text_print(risk.text, sizeof risk.text,
-            "%s has rejected a replicated command, so it may lack writes",
-            finding_node_name(model, replica).text);
+    else if (model_node_has_skipped_writes(node))
+        risk = recovery_describe_skipped(model, replica);
     return risk;
 }
 

@@ -142,6 +142,13 @@ Test(console_backup, a_replica_that_skips_restored_keys_is_reported, VARIANT_TES
     cr_expect_eq(slotctl("-p %d --yes restore %s", port, folder("b")), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("may be unable to read some keys"), "%s", slotctl_output);
     cr_expect(slotctl_printed("is missing at least 1 key"), "%s", slotctl_output);
+
+    node_expect(primary, "OK", "FLUSHALL"); /* now the key counts are equal */
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("has rejected a replicated command"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d true", port, node_port(replica)), 1);
+    cr_expect(slotctl_printed("has rejected a replicated command"), "%s", slotctl_output);
 }
 
 Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)

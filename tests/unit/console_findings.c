@@ -262,6 +262,10 @@ Test(console_findings, count_the_keys_that_only_a_replica_has)
     cr_expect_not_null(strstr(finding->text, "has 100 keys more"), "%s", finding->text);
     its->offset += 700; /* enough to have deleted them */
     cr_expect_eq(model_surplus_keys(model, model->nodes[fake_cluster_find(model, 7004)]), 0);
+    strcpy(its->version, "redis 7.0.15");
+    strcpy(own->version, "slotd 1.0.0");
+    its->has_rejected = true;
+    cr_expect_eq(model_surplus_keys(model, model->nodes[fake_cluster_find(model, 7004)]), 100);
 }
 
 Test(console_findings, tell_that_a_replica_may_be_too_old)

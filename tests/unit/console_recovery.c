@@ -1233,6 +1233,18 @@ Test(console_recovery, a_shard_that_is_refilled_at_once_has_lost_its_keys)
     cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
 }
 
+Test(console_recovery, keys_that_the_successor_has_skipped_are_lost)
+{
+    say(7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
+    model->shards[shard].primary = fake_cluster_find(model, 7005);
+    say(7005, "run_id:b\r\nmaster_repl_offset:5018\r\nunexpected_error_replies:9\r\n");
+    merge_at(41000);
+    merge_at(47000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
+}
+
 /* The replica takes over before the primary has been asked again. */
 Test(console_recovery, keys_deleted_just_before_a_failover_are_not_lost)
 {
