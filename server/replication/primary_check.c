@@ -228,8 +228,9 @@ struct full_sync_guard primary_check_make_guard(const struct primary_link *link,
     const struct lost_data_question *question, const struct stream_position *answer)
 {
     struct full_sync_guard guard = { .must_save = link->must_save };
-    if (strcmp(question->have->id, answer->id) == 0 && question->have->offset <= answer->offset)
-        guard.must_save = false; /* this is known even without permission for INFO */
+    if (!link->processes.asked[0] && strcmp(question->have->id, answer->id) == 0 &&
+        question->have->offset <= answer->offset)
+        guard.must_save = false; /* INFO was refused, but the primary has the same stream */
     if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_empty_snapshot)
         guard.refuses_empty = lost_data_may_have_started_empty(question, answer);
     return guard;

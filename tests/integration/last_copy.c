@@ -945,7 +945,7 @@ Test(last_copy, keys_are_saved_unless_the_new_primary_has_their_history)
     node_expect(node, "OK", "SAVE");
     node_kill(node);
     node_expect(primary, "*", "SETRANGE key 0 %s", scratch_printf("%0*d", 4 << 20, 0));
-    node_expect(primary, "OK", "FLUSHALL");
+    node_expect(primary, "OK", "SET key new");
     node_add_config(node, scratch_printf("replicaof 127.0.0.1 %d\n", node_port(primary)));
     node_restart(node);
     wait_until(20000, node_in_sync(node, primary));
@@ -1008,6 +1008,22 @@ Test(last_copy, keys_are_saved_if_a_redis_successor_has_far_fewer, LONG_TEST)
 Test(last_copy, keys_are_saved_if_a_redis_successor_has_skipped_a_write, LONG_TEST)
 {
     return_to_redis_successor(false);
+}
+
+Test(last_copy, a_backup_is_saved_although_the_primary_has_the_same_stream, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-backlog-size 16384\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_expect(primary, "OK", "FLUSHALL");
+    for (int i = 0; i < 5; i++)
+        node_expect(primary, "OK", "SET large %s", scratch_printf("%0100000d", i));
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(count_copies(replica), 1);
 }
 
 Test(last_copy, a_backup_is_saved_before_the_flushed_shard_replaces_it)
