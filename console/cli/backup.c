@@ -251,7 +251,7 @@ static void backup_print_plan(const struct backup *backup)
         json_array_append_new(shards, backup_shard_to_json(shard));
     }
     for (int i = 0; i < (int)backup->cli->model->node_count; i++)
-        if (model_surplus_keys(backup->cli->model, backup->cli->model->nodes[i]) > 0)
+        if (model_has_surplus(backup->cli->model, backup->cli->model->nodes[i]))
             cli_print(backup->cli, "  warning: %s, and the backup may lack them\n",
                 recovery_describe_surplus(backup->cli->model, i).text);
     cli_set(backup->cli, "shards", shards);

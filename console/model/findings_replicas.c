@@ -328,14 +328,24 @@ static void findings_find_surplus(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (model_surplus_keys(model, model->nodes[i]) == 0 || replica_json_is_only_copy(model, i))
+        if (!model_has_surplus(model, model->nodes[i]) || replica_json_is_only_copy(model, i))
             continue;
-        finding_advise(finding_add(findings, row, model, i, "%s: one of them has skipped writes",
-                           recovery_describe_surplus(model, i).text),
-            "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
-            "keys. If clients miss keys, slotctl restore FILE --missing brings them back; if the "
-            "primary can't store them, fail over to the replica. If nobody needs them, stop the "
-            "replica, and replace it");
+        struct finding *finding =
+            finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
+        if (model_surplus_keys(model, model->nodes[i]) > 0)
+            finding_advise(finding,
+                "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
+                "keys. If clients miss keys, slotctl restore FILE --missing brings them back; if "
+                "the "
+                "primary can't store them, fail over to the replica. If nobody needs them, stop "
+                "the "
+                "replica, and replace it");
+        else
+            finding_advise(finding,
+                "run SAVE on the replica and copy its RDB file, because a full sync deletes such "
+                "writes. To serve them, fail over to the replica, and then replace its former "
+                "primary. If "
+                "nobody needs them, run CONFIG RESETSTAT on the primary");
     }
 }
 

@@ -191,7 +191,7 @@ static int guard_primary_of(const struct model *model, int node)
 
 static bool guard_has_surplus(const struct model *model, int replica)
 {
-    return model_surplus_keys(model, model->nodes[replica]) > 0;
+    return model_has_surplus(model, model->nodes[replica]);
 }
 
 static bool guard_fail_surplus(const struct model *model, int replica, struct error *error)

@@ -158,19 +158,21 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
                : 0;
 }
 
-/* A primary that has restarted has another replication ID. If the primary is known to have skipped
- * writes that the replica could read, writes in transit aren't accepted as an explanation. */
+/* A primary that has restarted has another replication ID. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    if (primary == NULL || strcmp(primary->figures.replid, replica->figures.replid) != 0)
-        return 0;
-    int64_t more = replica->figures.keys - primary->figures.keys;
-    bool is_likely =
-        model_node_has_skipped_writes(primary) && !model_node_reads_all(primary, replica);
-    return is_likely && more > 0 && primary->figures.keys >= 0
-               ? more
-               : model_missing_between(&replica->figures, &primary->figures);
+    return primary != NULL && strcmp(primary->figures.replid, replica->figures.replid) == 0
+               ? model_missing_between(&replica->figures, &primary->figures)
+               : 0;
+}
+
+bool model_has_surplus(const struct model *model, const struct model_node *replica)
+{
+    const struct model_node *primary = model_primary_to_compare(model, replica);
+    return model_surplus_keys(model, replica) > 0 ||
+           (primary != NULL && model_node_has_skipped_writes(primary) &&
+               !model_node_has_skipped_writes(replica) && !model_node_reads_all(primary, replica));
 }
 
 /* Until it has synchronized, it has the replication ID of its previous primary. */
@@ -243,6 +245,8 @@ static bool model_is_better_replica(
     /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;
+    if (a->figures.link_up && model_node_has_skipped_writes(a) != model_node_has_skipped_writes(b))
+        return model_node_has_skipped_writes(b);
     if (model_has_more_keys_at_same_offset(a, b) || model_has_more_keys_at_same_offset(b, a))
         return a->figures.keys > b->figures.keys;
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);

@@ -167,6 +167,8 @@ int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_fi
 /* How many more keys this replica has than its primary, which has not deleted them in the stream.
  * 0: none, or not known. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);
+/* Whether it has such keys, or may have writes that its primary has skipped as a replica. */
+bool model_has_surplus(const struct model *model, const struct model_node *replica);
 /* Whether the replica gets one full sync after another without ever connecting, and runs a version
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */

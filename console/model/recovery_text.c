@@ -28,11 +28,18 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 struct finding_text recovery_describe_surplus(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
-    struct finding_text text;
+    struct finding_text text,
+        name = finding_node_name(model, replica),
+        primary = finding_node_name(model, model_find_id(model, &node->primary));
     struct format keys;
-    text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",
-        finding_node_name(model, replica).text, format_keys(&keys, model_surplus_keys(model, node)),
-        finding_node_name(model, model_find_id(model, &node->primary)).text);
+    int64_t count = model_surplus_keys(model, node);
+    if (count > 0)
+        text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",
+            name.text, format_keys(&keys, count), primary.text);
+    else
+        text_print(text.text, sizeof text.text,
+            "replica %s may have writes that its primary %s rejected when it was a replica",
+            name.text, primary.text);
     return text;
 }
 
@@ -98,6 +105,9 @@ struct finding_text recovery_describe_copy(
              !replica->figures.link_up && replica->figures.link_down_for < 0)
         len += text_print(text.text + len, sizeof text.text - len,
             ", but has not been connected since its start");
+    if (model_node_has_skipped_writes(replica))
+        len += text_print(text.text + len, sizeof text.text - len,
+            " (it has rejected a replicated command, so some values may be outdated)");
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,
             ", and its %s may be unable to read data from %s", replica->figures.version,

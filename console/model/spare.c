@@ -39,7 +39,7 @@ static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
 {
     int present = model_find_id(model, &node->primary);
-    if (model_surplus_keys(model, node) > 0 ||
+    if (model_has_surplus(model, node) ||
         replica_json_is_only_copy(model, model_find_id(model, &node->id)))
         return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
@@ -89,7 +89,7 @@ static bool spare_shares_host(const struct model_node *one, const struct model_n
 }
 
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
- * primary, and this one isn't. Those with fewer keys, or less of the JSON documents, don't count. */
+ * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents, don't count. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];
@@ -100,6 +100,7 @@ static unsigned spare_count_others(const struct model *model, const struct model
         enum replica_json json = replica_json_of(model, node);
         if (node != without && spare_works(node) &&
             model_missing_keys(model, node) <= model_missing_keys(model, without) &&
+            model_node_has_skipped_writes(node) <= model_node_has_skipped_writes(without) &&
             json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
             count++;
             elsewhere += !spare_shares_host(node, primary);

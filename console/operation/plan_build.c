@@ -628,7 +628,7 @@ static bool plan_build_check_replicas(
     const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
-        if (plan_primary_of(model, n) == move->from && model_surplus_keys(model, node) > 0)
+        if (plan_primary_of(model, n) == move->from && model_has_surplus(model, node))
             return error_set(error,
                 "%s, and a move could leave them behind. slotctl check shows how to keep them; if "
                 "nobody needs them, stop the replica first",

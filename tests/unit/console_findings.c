@@ -265,7 +265,7 @@ Test(console_findings, count_the_keys_that_only_a_replica_has)
     strcpy(its->version, "redis 7.0.15");
     strcpy(own->version, "slotd 1.0.0");
     its->has_rejected = true;
-    cr_expect_eq(model_surplus_keys(model, model->nodes[fake_cluster_find(model, 7004)]), 100);
+    cr_expect(model_has_surplus(model, model->nodes[fake_cluster_find(model, 7004)]));
 }
 
 Test(console_findings, tell_that_a_replica_may_be_too_old)

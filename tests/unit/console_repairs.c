@@ -97,6 +97,15 @@ Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
     cr_expect_eq(spare_find_replica(model, shard), second);
     primary->keys = 90;
     cr_expect_eq(spare_find_replica(model, shard), second);
+
+    model->nodes[first]->figures.keys = 90;
+    for (int skipped = first; skipped <= second; skipped++) {
+        model->nodes[first]->figures.has_rejected = skipped == first;
+        model->nodes[second]->figures.has_rejected = skipped == second;
+        cr_expect_eq(spare_find_replica(model, shard), skipped);
+        cr_expect_neq(
+            model_best_replica(model, model->nodes[fake_cluster_find(model, 7001)]), skipped);
+    }
 }
 
 Test(console_repairs, a_replica_is_moved_only_to_a_shard_with_the_same_login)
