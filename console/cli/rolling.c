@@ -134,8 +134,13 @@ static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id
     return false;
 }
 
+static bool rolling_is_older(const struct model_node *replica, const struct model_node *primary)
+{
+    return !model_version_reads(replica->figures.version, primary->figures.version);
+}
+
 /* A replica that has skipped commands continues at its offset after a restart, and would then
- * appear to be complete. Only slotd asks for a full sync when it replaces another server. */
+ * appear to be complete. Only slotd asks for a full sync when it replaces another server. An older replica gets one from rolling_sync_again. */
 static int rolling_check_replicas(
     struct cli *cli, const struct cli_nodes *nodes, const char *program, bool prints_notes)
 {
@@ -156,10 +161,15 @@ static int rolling_check_replicas(
         enum replica_json json = replica_json_of(model, node);
         if (to_slotd && restarts && !model_node_is_slotd(node))
             continue;
-        if (json != REPLICA_JSON_LACKS && model_node_has_skipped_writes(node))
+        if (model_has_surplus(model, node) && !replica_json_is_only_copy(model, r))
+            return cli_fail(cli, CLI_PROBLEM, "%s; slotctl check shows how to keep them",
+                recovery_describe_surplus(model, r).text);
+        bool keeps_gaps = json != REPLICA_JSON_LACKS &&
+                          !(restarts && rolling_is_older(node, model->nodes[primary]));
+        if (keeps_gaps && model_node_has_skipped_writes(node))
             return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, r).text,
                 recovery_skipped_advice);
-        if (json != REPLICA_JSON_LACKS && model_missing_keys(model, node) > 0 &&
+        if (keeps_gaps && model_missing_keys(model, node) > 0 &&
             !replica_json_explains_missing_keys(model, r))
             return cli_fail(cli, CLI_PROBLEM,
                 "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "
@@ -258,6 +268,57 @@ static int rolling_check_program(struct cli *cli, const struct cli_node *node, c
         program);
 }
 
+/* A replica that is older than its primary may skip commands until the moment it is stopped. */
+struct rolling_before {
+    bool was_older, had_skipped;
+    int64_t full_syncs; /* of its primary */
+};
+
+static struct rolling_before rolling_look_before(
+    const struct model *model, const struct node_id *id)
+{
+    const struct model_node *node = model->nodes[model_find_id(model, id)];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || !rolling_is_older(node, model->nodes[primary]))
+        return (struct rolling_before){ 0 };
+    return (struct rolling_before){ .was_older = true,
+        .had_skipped = model_node_has_skipped_writes(node) || model_missing_keys(model, node) > 0,
+        .full_syncs = model->nodes[primary]->figures.full_syncs };
+}
+
+/* After a restart from its RDB file, such a replica would continue without these commands, and
+ * nothing would show that. */
+static int rolling_sync_again(
+    struct cli *cli, const struct cli_node *node, struct rolling_before before)
+{
+    struct plan plan;
+    struct error error;
+    const struct model *model = cli_model(cli);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    int index = model_find_id(model, &node->id);
+    int primary = index != MODEL_NOBODY && model->nodes[index]->replica
+                      ? model_find_id(model, &model->nodes[index]->primary)
+                      : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->figures.full_syncs != before.full_syncs)
+        return CLI_DONE;
+    if (!model_node_reads_all(model->nodes[index], model->nodes[primary]))
+        return !before.had_skipped
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_PROBLEM,
+                         "%s had skipped writes, and still can't read all data of its primary. "
+                         "After this restart, "
+                         "slotctl check may no longer report that: replace it with slotctl replace",
+                         node->name);
+    cli_print(cli, "%s needs a full sync, because its former version may have skipped commands\n",
+        node->name);
+    int code = plan_full_sync(model, index, &plan, &error)
+                   ? cli_plan_run(cli, &plan)
+                   : cli_fail(cli, CLI_PROBLEM, "%s. Then remove %s and add it again", error.text,
+                         node->name);
+    return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, -1) : code;
+}
+
 /* turn: "2 of 6". */
 static int rolling_do_node(struct cli *cli, const struct cli_node *node, const char *turn,
     const struct cli_arguments *arguments)
@@ -270,7 +331,9 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
         code = rolling_check_failover(cli, node);
     if (code == CLI_DONE)
         code = rolling_guard(cli, node, program);
+    struct rolling_before before = { 0 };
     if (code == CLI_DONE) {
+        before = rolling_look_before(cli->model, &node->id);
         cli_print(cli, "%s  %s: %s\n", turn, node->name, rolling_program(words));
         fflush(stdout);
         code = rolling_run_words(cli, node, words);
@@ -279,6 +342,8 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     rolling_free_words(words);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
+    if (code == CLI_DONE && before.was_older)
+        code = rolling_sync_again(cli, node, before);
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 

@@ -240,6 +240,9 @@ struct plan_loss {
 bool plan_repair(const struct model *model, const struct finding *finding,
     const struct plan_loss *accepted, struct plan *plan, struct error *error);
 
+/* The repair of replica-incomplete, for any replica whose primary is in the model. */
+bool plan_full_sync(const struct model *model, int replica, struct plan *plan, struct error *error);
+
 /* Whether there will be such a plan, as far as that is known before keys are counted. */
 bool plan_repair_is_possible(const struct model *model, const struct finding *finding,
     const struct plan_loss *accepted, struct error *error);

@@ -66,16 +66,12 @@ bool plan_repair_replica(const struct repair *repair)
 
 /* A replica that has all writes gets no new copy when it connects again. So it leaves the cluster,
  * which deletes its data, and comes back. */
-bool plan_repair_copy(const struct repair *repair)
+static bool plan_repair_add_full_sync(
+    struct plan *plan, const struct model *model, int replica, struct error *error)
 {
-    const struct model *model = repair->model;
-    struct plan *plan = repair->plan;
-    int replica = model_find_id(model, &repair->finding->node);
-    if (replica == MODEL_NOBODY || model_missing_keys(model, model->nodes[replica]) == 0)
-        return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
     int primary = model_find_id(model, &model->nodes[replica]->primary);
     if (model->nodes[primary]->figures.busy_script[0] != '\0')
-        return error_set(repair->error, "%s can't send a copy of its data until its %s has ended",
+        return error_set(error, "%s can't send a copy of its data until its %s has ended",
             finding_node_name(model, primary).text, model->nodes[primary]->figures.busy_script);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
@@ -86,6 +82,25 @@ bool plan_repair_copy(const struct repair *repair)
     plan_note(plan, "until the data is copied, %s can't take over",
         finding_node_name(model, replica).text);
     plan_note_needed_replica(plan, model, replica);
+    return true;
+}
+
+bool plan_repair_copy(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int replica = model_find_id(model, &repair->finding->node);
+    if (replica == MODEL_NOBODY || model_missing_keys(model, model->nodes[replica]) == 0)
+        return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
+    return plan_repair_add_full_sync(repair->plan, model, replica, repair->error);
+}
+
+bool plan_full_sync(const struct model *model, int replica, struct plan *plan, struct error *error)
+{
+    *plan = (struct plan){ .kind = PLAN_REPAIR, .seconds = -1, .finding = "replica-incomplete" };
+    if (!plan_repair_add_full_sync(plan, model, replica, error))
+        return false;
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    plan_add_members(plan, model, false);
     return true;
 }
 

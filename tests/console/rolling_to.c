@@ -13,6 +13,7 @@ TestSuite(console_rolling_to, .init = nodes_begin, .fini = nodes_end, .timeout =
 static const char *slotd, *old_server;
 static struct cluster *cluster;
 static int port;
+static void (*before_stop)(struct node *node); /* see roll(); may be NULL */
 
 static void start_old_cluster(const char *server, int primaries, const char *config)
 {
@@ -29,7 +30,7 @@ static void start_old_cluster(const char *server, int primaries, const char *con
 }
 
 /* Returns the exit code of rolling. Its command names the node in a file, and waits until the test
- * has restarted that node with the program and the arguments. */
+ * has restarted that node with the program and the arguments. name: for --to; NULL: without that option. */
 static int roll(const char *name, const char *program, const char *arguments)
 {
     const char *output = scratch_printf("%s/output", scratch_folder());
@@ -38,16 +39,18 @@ static int roll(const char *name, const char *program, const char *arguments)
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     int status;
     writer_wait_round(writer, SLOTCTL_LIMIT_MS);
-    pid_t pid = slotctl_start(output,
-        scratch_printf("-p %d --yes rolling --to %s sh -c 'echo {id} >$0.new && mv $0.new $0 && "
-                       "while [ -e $0 ]; do sleep 0.1; done' %s",
-            port, name, turn));
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes rolling %s sh -c 'echo {id} >$0.new && mv $0.new $0 && "
+                               "while [ -e $0 ]; do sleep 0.1; done' %s",
+                    port, name != NULL ? scratch_printf("--to %s", name) : "", turn));
     for (;;) {
         wait_until(SLOTCTL_LIMIT_MS, file_exists(turn) || slotctl_has_ended(pid));
         if (!file_exists(turn))
             break;
         struct node *node = cluster_node_by_id(cluster, strtok(file_read(turn, NULL), "\n"));
         writer_wait_round(writer, SLOTCTL_LIMIT_MS);
+        if (before_stop != NULL)
+            before_stop(node);
         node_stop(node);
         node_set_program(node, program);
         node_spawn(node, arguments);
@@ -61,6 +64,25 @@ static int roll(const char *name, const char *program, const char *arguments)
     cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
     writer_free(writer);
     return WEXITSTATUS(status);
+}
+
+/* Redis 8 replicates this command as HSETEX, which Redis 7.0 skips. */
+static void increment(struct node *replica)
+{
+    struct node *primary = cluster->nodes[replica == cluster->nodes[0]];
+    node_text(primary, "HINCRBYFLOAT h f 1");
+    int64_t offset = node_info_number(primary, "master_repl_offset");
+    wait_until(20000, node_info_number(replica, "slave_repl_offset") >= offset);
+}
+
+Test(console_rolling_to, a_former_primary_gets_what_it_skipped_before_its_upgrade, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    before_stop = increment;
+    cr_assert_eq(roll(NULL, newer, NULL), 0, "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "OK", "READONLY");
+    node_expect(cluster->nodes[0], "2", "HGET h f");
 }
 
 static int count_slotd(void)
