@@ -8,7 +8,6 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
-#include "console/model/replica_json.h"
 #include "console/model/slot_load.h"
 #include <stdio.h>
 #include <string.h>
@@ -227,8 +226,7 @@ struct finding_text finding_save_elsewhere(
 {
     struct finding_text text = { "" };
     int replica = model_saving_replica(model, primary);
-    if (replica == MODEL_NOBODY ||
-        replica_json_of(model, model->nodes[replica]) == REPLICA_JSON_LACKS)
+    if (replica == MODEL_NOBODY)
         return text;
     struct finding_text name = finding_node_name(model, replica);
     text_print(text.text, sizeof text.text, "; until then, %s can take over: %s failover %s",

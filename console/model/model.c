@@ -274,9 +274,14 @@ int model_best_replica(const struct model *model, const struct model_node *prima
 int model_saving_replica(const struct model *model, const struct model_node *primary)
 {
     int best = primary->replica ? MODEL_NOBODY : model_best_replica(model, primary);
-    bool saves = best != MODEL_NOBODY && model->nodes[best]->figures.link_up &&
-                 !model_node_has_disk_error(model->nodes[best]);
-    return saves ? best : MODEL_NOBODY;
+    if (best == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    const struct model_node *node = model->nodes[best];
+    bool is_complete = model_missing_keys(model, node) == 0 &&
+                       !model_node_has_skipped_writes(node) &&
+                       replica_json_of(model, node) != REPLICA_JSON_LACKS;
+    return is_complete && node->figures.link_up && !model_node_has_disk_error(node) ? best
+                                                                                    : MODEL_NOBODY;
 }
 
 unsigned model_shard_replicas(

@@ -186,7 +186,8 @@ int model_find_replica(const struct model *model, int primary,
  * primary, lacks no keys, is connected to it and has its JSON documents if any does, with the
  * highest replication offset. MODEL_NOBODY: none answers. */
 int model_best_replica(const struct model *model, const struct model_node *primary);
-/* The same if that replica is connected and has no disk error; otherwise MODEL_NOBODY. */
+/* The same if that replica is connected, lacks no data and has no disk error; otherwise
+ * MODEL_NOBODY. */
 int model_saving_replica(const struct model *model, const struct model_node *primary);
 /* All replicas of a shard, by the same rule: the best one first, those that don't answer last.
  * Returns how many there are. */

@@ -55,6 +55,12 @@ Test(console_repairs, who_cannot_save_can_be_replaced)
     failed = fake_cluster_finding(model, "save-failed");
     cr_assert_not_null(failed);
     cr_expect_not_null(strstr(failed->advice, "; until then, 7005 can"), "%s", failed->advice);
+
+    struct model_figures *own = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+    model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
+    strcpy(own->version, "redis 7.0.15");
+    own->has_rejected = true;
+    cr_expect_eq(model_saving_replica(model, model->nodes[primary]), MODEL_NOBODY);
 }
 
 static void set_directive(int port, const char *name, const char *value)
