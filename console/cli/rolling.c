@@ -140,7 +140,8 @@ static bool rolling_is_older(const struct model_node *replica, const struct mode
 }
 
 /* A replica that has skipped commands continues at its offset after a restart, and would then
- * appear to be complete. Only slotd asks for a full sync when it replaces another server. An older replica gets one from rolling_sync_again. */
+ * appear to be complete. Only slotd asks for a full sync when it replaces another server. An
+ * older replica gets one from rolling_sync_again. */
 static int rolling_check_replicas(
     struct cli *cli, const struct cli_nodes *nodes, const char *program, bool prints_notes)
 {

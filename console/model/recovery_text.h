@@ -9,7 +9,8 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 /* For a replica with model_node_has_skipped_writes(), and what to do about it. */
 struct finding_text recovery_describe_skipped(const struct model *model, int replica);
 extern const char recovery_skipped_advice[];
-/* For a replica with model_has_surplus(), e.g. "replica 7004 has 9 keys more than its primary 7001". */
+/* For a replica with model_has_surplus(), e.g. "replica 7004 has 9 keys more than its primary
+ * 7001". */
 struct finding_text recovery_describe_surplus(const struct model *model, int replica);
 /* How many keys a takeover would delete (recovery_count_strays), and how to save them. */
 struct finding_text recovery_describe_strays(

@@ -89,7 +89,8 @@ static bool spare_shares_host(const struct model_node *one, const struct model_n
 }
 
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
- * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents, don't count. */
+ * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents,
+ * don't count. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];

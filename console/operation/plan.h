@@ -164,7 +164,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
     bool accepts_loss, struct plan *plan, struct error *error);
 
-/* Removes a node, which must have no slots and no replicas. If it answers, it is reset. accepts_loss: even if plan_remove_check_members fails. */
+/* Removes a node, which must have no slots and no replicas. If it answers, it is reset.
+ * accepts_loss: even if plan_remove_check_members fails. */
 bool plan_remove(
     const struct model *model, int node, bool accepts_loss, struct plan *plan, struct error *error);
 

@@ -85,7 +85,8 @@ static unsigned scan_next_slot(const struct call *call, unsigned slot)
 }
 
 /* The first slot to prefetch for a scan of up to that many keys, or SLOT_COUNT. Prefetching pays
- * only if there are too many keys for the cache, slots have few keys each, and the scan goes through many of them. */
+ * only if there are too many keys for the cache, slots have few keys each, and the scan goes
+ * through many of them. */
 static unsigned scan_first_to_prefetch(
     const struct call *call, unsigned first, unsigned last, size_t count)
 {

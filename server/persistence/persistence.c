@@ -371,8 +371,8 @@ bool persistence_reload_aof(struct error *error)
 
 /* ---- INFO ---- */
 
-/* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION LOAD. Those are no
- * reason for a replica with more data to give up (replication/lost_data.c). */
+/* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION
+ * LOAD. Those are no reason for a replica with more data to give up (replication/lost_data.c). */
 static bool persistence_has_served(void)
 {
     const struct cluster_view *view = current_view_hold();

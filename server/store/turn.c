@@ -11,7 +11,8 @@ struct turn_runner {
     struct slot_lock lock;
     unsigned depth;          /* of nested turns; only the runner's thread uses it */
     _Atomic uint64_t number; /* of turns so far; written by the runner's thread */
-    /* Keys that it has created or deleted, so far and before its current turn; written by its thread. */
+    /* Keys that it has created or deleted, so far and before its current turn; written by its
+     * thread. */
     _Atomic uint64_t key_changes, settled_changes;
     uint64_t long_number; /* of the last turn that could not be stopped; guarded by `stopping` */
     bool is_watched;      /* constant once there are threads */

@@ -1,6 +1,7 @@
 /* Runs the TLS handshakes of accepted sockets in an event loop, so that the rest of the node sees
  * only connections whose peers are verified. A handshake that stalls costs no CPU time, and ends
- * after TLS_HANDSHAKE_MS. For a client, that time begins with its first byte. All functions are for the thread of that loop. */
+ * after TLS_HANDSHAKE_MS. For a client, that time begins with its first byte. All functions are for
+ * the thread of that loop. */
 #ifndef SERVER_TRANSPORT_TLS_ACCEPTOR_H
 #define SERVER_TRANSPORT_TLS_ACCEPTOR_H
 

@@ -30,7 +30,8 @@ static void start_old_cluster(const char *server, int primaries, const char *con
 }
 
 /* Returns the exit code of rolling. Its command names the node in a file, and waits until the test
- * has restarted that node with the program and the arguments. name: for --to; NULL: without that option. */
+ * has restarted that node with the program and the arguments. name: for --to; NULL: without that
+ * option. */
 static int roll(const char *name, const char *program, const char *arguments)
 {
     const char *output = scratch_printf("%s/output", scratch_folder());

@@ -123,7 +123,8 @@ void sim_heal(struct sim *sim);                   /* ends all cuts */
 void sim_reset_connections(struct sim *sim, unsigned node);
 /* The node's address refuses connections although the process runs, as a firewall may do. */
 void sim_refuse(struct sim *sim, unsigned node, bool refuse);
-/* Whether the node's append-only file takes writes. A replica doesn't notice by itself that its disk is read-only. */
+/* Whether the node's append-only file takes writes. A replica doesn't notice by itself that its
+ * disk is read-only. */
 enum sim_disk {
     SIM_DISK_WORKS,
     SIM_DISK_FULL,
