@@ -7,6 +7,7 @@
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/rolling_run.h"
+#include "console/cli/rolling_sync.h"
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
@@ -26,7 +27,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-enum { ROLLING_AT, ROLLING_TO };
+enum { ROLLING_AT, ROLLING_TO, ROLLING_FULL_SYNC };
 
 /* Appends the word, with {host}, {port} and {id} replaced by those of the node. */
 static void rolling_write_word(struct buffer *out, const char *word, const struct cli_node *node)
@@ -134,19 +135,19 @@ static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id
     return false;
 }
 
-static bool rolling_is_older(const struct model_node *replica, const struct model_node *primary)
+static bool rolling_is_slotd(const char *program)
 {
-    return !model_version_reads(replica->figures.version, primary->figures.version);
+    return program != NULL && strcmp(program, "slotd") == 0;
 }
 
 /* A replica that has skipped commands continues at its offset after a restart, and would then
- * appear to be complete. Only slotd asks for a full sync when it replaces another server. An
- * older replica gets one from rolling_sync_again. */
-static int rolling_check_replicas(
-    struct cli *cli, const struct cli_nodes *nodes, const char *program, bool prints_notes)
+ * appear to be complete. Only slotd asks for a full sync when it replaces another server.
+ * synced: the nodes that will be forced to have one. */
+static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes,
+    const struct cli_nodes *synced, const char *program, bool prints_notes)
 {
     const struct model *model = cli->model;
-    bool to_slotd = program != NULL && strcmp(program, "slotd") == 0;
+    bool to_slotd = rolling_is_slotd(program);
     for (int r = 0; r < (int)model->node_count; r++) {
         const struct model_node *node = model->nodes[r];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
@@ -165,8 +166,13 @@ static int rolling_check_replicas(
         if (model_has_surplus(model, node) && !replica_json_is_only_copy(model, r))
             return cli_fail(cli, CLI_PROBLEM, "%s; slotctl check shows how to keep them",
                 recovery_describe_surplus(model, r).text);
-        bool keeps_gaps = json != REPLICA_JSON_LACKS &&
-                          !(restarts && rolling_is_older(node, model->nodes[primary]));
+        bool keeps_gaps = json != REPLICA_JSON_LACKS && !rolling_includes(synced, &node->id);
+        if (keeps_gaps && model_node_has_skipped_writes(node) && restarts &&
+            rolling_sync_is_needed(model, &node->id))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
+                "%s; otherwise use slotctl replace",
+                recovery_describe_skipped(model, r).text, finding_node_name(model, r).text);
         if (keeps_gaps && model_node_has_skipped_writes(node))
             return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, r).text,
                 recovery_skipped_advice);
@@ -238,7 +244,8 @@ static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
 
 /* The command may restart the node without its data. Since the last wait for the replicas, the node
  * may have become a primary, or its primary may have failed or may have JSON by now. */
-static int rolling_guard(struct cli *cli, const struct cli_node *node, const char *program)
+static int rolling_guard(
+    struct cli *cli, const struct cli_node *node, const char *program, bool syncs)
 {
     struct error error;
     const struct model *model = cli_model(cli);
@@ -248,12 +255,14 @@ static int rolling_guard(struct cli *cli, const struct cli_node *node, const cha
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
     struct cli_node next = *node;
-    struct cli_nodes one = { .items = &next, .count = 1 };
+    struct cli_nodes one = { .items = &next, .count = 1 }, none = { 0 };
     if (!guard_permits(model, &request, &error))
         return cli_fail(
             cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name, error.text);
     int code = rolling_check_disks(cli, &one);
-    return code == CLI_DONE ? rolling_check_replicas(cli, &one, program, false) : code;
+    return code == CLI_DONE
+               ? rolling_check_replicas(cli, &one, syncs ? &one : &none, program, false)
+               : code;
 }
 
 /* A command that restarts the old program succeeds, too. */
@@ -269,73 +278,44 @@ static int rolling_check_program(struct cli *cli, const struct cli_node *node, c
         program);
 }
 
-/* A replica that is older than its primary may skip commands until the moment it is stopped. */
-struct rolling_before {
-    bool was_older, had_skipped;
-    int64_t full_syncs; /* of its primary */
+struct rolling {
+    struct cli *cli;
+    const struct cli_arguments *arguments;
+    const struct cli_nodes *nodes;
+    const struct cli_nodes *named; /* by --full-sync */
+    size_t done;                   /* it is the turn of the next node */
+    bool syncs;                    /* that node needs a full sync: see rolling_sync.h */
+    bool commands_checked;         /* see rolling_to_check_commands */
 };
 
-static struct rolling_before rolling_look_before(
-    const struct model *model, const struct node_id *id)
+/* slotd asks for a full sync by itself when it replaces another server. */
+static bool rolling_needs_sync(const struct rolling *rolling)
 {
-    const struct model_node *node = model->nodes[model_find_id(model, id)];
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || !rolling_is_older(node, model->nodes[primary]))
-        return (struct rolling_before){ 0 };
-    return (struct rolling_before){ .was_older = true,
-        .had_skipped = model_node_has_skipped_writes(node) || model_missing_keys(model, node) > 0,
-        .full_syncs = model->nodes[primary]->figures.full_syncs };
+    const struct node_id *id = &rolling->nodes->items[rolling->done].id;
+    return rolling_includes(rolling->named, id) ||
+           (!rolling_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
+               rolling_sync_is_needed(rolling->cli->model, id));
 }
 
-/* After a restart from its RDB file, such a replica would continue without these commands, and
- * nothing would show that. */
-static int rolling_sync_again(
-    struct cli *cli, const struct cli_node *node, struct rolling_before before)
+static int rolling_do_node(struct rolling *rolling)
 {
-    struct plan plan;
-    struct error error;
-    const struct model *model = cli_model(cli);
-    if (model == NULL)
-        return CLI_NO_CONNECTION;
-    int index = model_find_id(model, &node->id);
-    int primary = index != MODEL_NOBODY && model->nodes[index]->replica
-                      ? model_find_id(model, &model->nodes[index]->primary)
-                      : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || model->nodes[primary]->figures.full_syncs != before.full_syncs)
-        return CLI_DONE;
-    if (!model_node_reads_all(model->nodes[index], model->nodes[primary]))
-        return !before.had_skipped
-                   ? CLI_DONE
-                   : cli_fail(cli, CLI_PROBLEM,
-                         "%s had skipped writes, and still can't read all data of its primary. "
-                         "After this restart, "
-                         "slotctl check may no longer report that: replace it with slotctl replace",
-                         node->name);
-    cli_print(cli, "%s needs a full sync, because its former version may have skipped commands\n",
-        node->name);
-    int code = plan_full_sync(model, index, &plan, &error)
-                   ? cli_plan_run(cli, &plan)
-                   : cli_fail(cli, CLI_PROBLEM, "%s. Then remove %s and add it again", error.text,
-                         node->name);
-    return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, -1) : code;
-}
-
-/* turn: "2 of 6". */
-static int rolling_do_node(struct cli *cli, const struct cli_node *node, const char *turn,
-    const struct cli_arguments *arguments)
-{
-    const char *program = arguments->values[ROLLING_TO];
-    char **words = rolling_words(arguments, node);
+    struct cli *cli = rolling->cli;
+    const struct cli_node *node = &rolling->nodes->items[rolling->done];
+    const char *program = rolling->arguments->values[ROLLING_TO];
+    char **words = rolling_words(rolling->arguments, node);
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
     if (code == CLI_DONE)
         code = rolling_check_failover(cli, node);
     if (code == CLI_DONE)
-        code = rolling_guard(cli, node, program);
-    struct rolling_before before = { 0 };
+        code = rolling_guard(cli, node, program, rolling->syncs);
+    struct rolling_sync before = { 0 };
     if (code == CLI_DONE) {
-        before = rolling_look_before(cli->model, &node->id);
-        cli_print(cli, "%s  %s: %s\n", turn, node->name, rolling_program(words));
+        rolling->syncs = rolling_needs_sync(rolling); /* another replica may have taken over */
+        before =
+            rolling_sync_begin(cli->model, &node->id, rolling_includes(rolling->named, &node->id));
+        cli_print(cli, "%zu of %zu  %s: %s\n", rolling->done + 1, rolling->nodes->count, node->name,
+            rolling_program(words));
         fflush(stdout);
         code = rolling_run_words(cli, node, words);
         started_remember(&node->id);
@@ -343,8 +323,8 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     rolling_free_words(words);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
-    if (code == CLI_DONE && before.was_older)
-        code = rolling_sync_again(cli, node, before);
+    if (code == CLI_DONE && rolling->syncs)
+        code = rolling_sync_finish(cli, node, &before);
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
@@ -363,24 +343,38 @@ static void rolling_sort(const struct model *model, struct cli_nodes *nodes)
     }
 }
 
-/* Adds the nodes that are left to the error, as the option with which to continue. */
-static void rolling_name_rest(struct cli *cli, const struct cli_nodes *nodes, size_t done)
+/* Appends the options that name the remaining nodes, and those of them that need a full sync. */
+static void rolling_write_rest(const struct rolling *rolling, bool by_id, struct buffer *out)
 {
-    struct buffer error = { 0 };
-    buffer_printf(&error, "%s\nto continue with the remaining nodes: --at ", cli->error);
-    for (size_t i = done; i < nodes->count; i++)
-        buffer_printf(&error, "%s%s", i > done ? "," : "", nodes->items[i].name);
-    cli_fail(cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
-    buffer_free(&error);
+    struct buffer synced = { 0 };
+    for (size_t i = rolling->done; i < rolling->nodes->count; i++) {
+        const struct cli_node *node = &rolling->nodes->items[i];
+        const char *name = by_id ? node->id.text : node->name;
+        buffer_printf(out, "%s%s", i > rolling->done ? "," : "--at ", name);
+        if (rolling_includes(rolling->named, &node->id) || (i == rolling->done && rolling->syncs))
+            buffer_printf(&synced, "%s%s", synced.len > 0 ? "," : " --full-sync ", name);
+    }
+    buffer_append(out, synced.data, synced.len);
+    buffer_free(&synced);
 }
 
-struct rolling {
-    struct cli *cli;
-    const struct cli_arguments *arguments;
-    const struct cli_node *node; /* whose turn it is */
-    char turn[48];
-    bool commands_checked; /* see rolling_to_check_commands */
-};
+/* Adds to the error how to continue. */
+static void rolling_name_rest(const struct rolling *rolling)
+{
+    const struct model *model = rolling->cli->model;
+    const struct cli_node *node = &rolling->nodes->items[rolling->done];
+    int index = model_find_id(model, &node->id);
+    struct buffer error = { 0 };
+    buffer_printf(&error, "%s\n", rolling->cli->error);
+    if (rolling->syncs && index != MODEL_NOBODY && model->nodes[index]->replica)
+        buffer_printf(&error,
+            "%s may lack writes, so don't let it take over before it has had a full sync\n",
+            node->name);
+    buffer_append_text(&error, "to continue with the remaining nodes: ");
+    rolling_write_rest(rolling, false, &error);
+    cli_fail(rolling->cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
+    buffer_free(&error);
+}
 
 static int rolling_do_next(void *context)
 {
@@ -389,26 +383,24 @@ static int rolling_do_next(void *context)
     int code = program != NULL && !rolling->commands_checked
                    ? rolling_to_check_commands(rolling->cli, program, &rolling->commands_checked)
                    : CLI_DONE;
-    return code == CLI_DONE
-               ? rolling_do_node(rolling->cli, rolling->node, rolling->turn, rolling->arguments)
-               : code;
+    return code == CLI_DONE ? rolling_do_node(rolling) : code;
 }
 
 /* The work that remains when it is this node's turn. */
-static json_t *rolling_about(
-    const struct cli_nodes *nodes, size_t done, const struct cli_arguments *arguments)
+static json_t *rolling_about(const struct rolling *rolling)
 {
+    const struct cli_nodes *nodes = rolling->nodes;
+    const struct cli_arguments *arguments = rolling->arguments;
+    size_t done = rolling->done;
     struct buffer line = { 0 };
     char summary[100];
     json_t *changes = json_array();
     buffer_append_text(&line, "rolling ");
     if (arguments->values[ROLLING_TO] != NULL)
         buffer_printf(&line, "--to %s ", arguments->values[ROLLING_TO]);
-    buffer_append_text(&line, "--at ");
-    for (size_t i = done; i < nodes->count; i++) {
-        buffer_printf(&line, "%s%s", i > done ? "," : "", nodes->items[i].id.text);
+    rolling_write_rest(rolling, true, &line);
+    for (size_t i = done; i < nodes->count; i++)
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
-    }
     buffer_append_char(&line, ' ');
     size_t command_at = line.len;
     bool secret =
@@ -419,34 +411,33 @@ static json_t *rolling_about(
     json_t *about = operation_about_command(
         "rolling", summary, json_pack("[s]", line.data), json_array(), changes, json_array());
     json_object_set_new(about, "for_each_node", json_string(line.data + command_at));
+    if (rolling->syncs)
+        json_object_set_new(about, "full_sync", json_string(nodes->items[done].id.text));
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
 }
 
-static int rolling_do_all(
-    struct cli *cli, const struct cli_nodes *nodes, const struct cli_arguments *arguments)
+static int rolling_do_all(struct cli *cli, const struct cli_nodes *nodes,
+    const struct cli_nodes *named, const struct cli_arguments *arguments)
 {
-    struct rolling rolling = { .cli = cli, .arguments = arguments };
+    struct rolling rolling = { .cli = cli, .arguments = arguments, .nodes = nodes, .named = named };
     bool yes = cli->options.yes;
-    size_t done = 0;
     cli->options.yes = true; /* for the failovers */
     int code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
-    while (code == CLI_DONE && done < nodes->count) {
-        rolling.node = &nodes->items[done];
-        snprintf(rolling.turn, sizeof rolling.turn, "%zu of %zu", done + 1, nodes->count);
-        code = cli_plan_run_whole(
-            cli, rolling_about(nodes, done, arguments), rolling_do_next, &rolling);
+    while (code == CLI_DONE && rolling.done < nodes->count) {
+        rolling.syncs = rolling_needs_sync(&rolling);
+        code = cli_plan_run_whole(cli, rolling_about(&rolling), rolling_do_next, &rolling);
         if (code != CLI_DONE)
             break;
-        done++;
+        rolling.done++;
         /* The file that `resume` has taken lists this node. The next turn gets a new one. */
         operation_file_close(cli->file, OPERATION_SUCCEEDED, "");
         cli->file = NULL;
     }
     cli->options.yes = yes;
     if (code != CLI_DONE)
-        rolling_name_rest(cli, nodes, done);
-    cli_set(cli, "nodes_done", json_integer((json_int_t)done));
+        rolling_name_rest(&rolling);
+    cli_set(cli, "nodes_done", json_integer((json_int_t)rolling.done));
     return code;
 }
 
@@ -516,14 +507,16 @@ static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
     return CLI_DONE;
 }
 
-/* Leaves out the nodes that already run the program, and checks that it can replace the others. */
+/* Leaves out the nodes that already run the program, unless they are `named` by --full-sync, and
+ * checks that it can replace the others. */
 static int rolling_prepare_replacement(
-    struct cli *cli, struct cli_nodes *nodes, const char *program)
+    struct cli *cli, struct cli_nodes *nodes, const struct cli_nodes *named, const char *program)
 {
     size_t left = 0;
     bool checked;
     for (size_t i = 0; i < nodes->count; i++)
-        if (!rolling_to_runs(cli->model, &nodes->items[i].id, program))
+        if (!rolling_to_runs(cli->model, &nodes->items[i].id, program) ||
+            rolling_includes(named, &nodes->items[i].id))
             nodes->items[left++] = nodes->items[i];
     nodes->count = left;
     if (left == 0) {
@@ -552,20 +545,42 @@ static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
     return cli_fail(cli, CLI_USAGE, "--to must be slotd, redis or valkey, not \"%.60s\"", program);
 }
 
+/* Reads --full-sync. */
+static int rolling_choose_synced(
+    struct cli *cli, const char *which, const struct cli_nodes *nodes, struct cli_nodes *named)
+{
+    int code = cli_nodes_choose(cli, "--full-sync", which, named);
+    for (size_t i = 0; code == CLI_DONE && i < named->count; i++) {
+        const struct cli_node *item = &named->items[i];
+        const struct model_node *node = cli->model->nodes[model_find_id(cli->model, &item->id)];
+        if (!rolling_includes(nodes, &item->id))
+            code = cli_fail(cli, CLI_USAGE, "--full-sync names %s, but --at doesn't", item->name);
+        else if (!node->replica && node->slot_count == 0)
+            code = cli_fail(cli, CLI_PROBLEM,
+                "%s is no longer a replica, perhaps because its full sync was interrupted. Add it "
+                "to its shard again with slotctl add %s:%u --to PRIMARY, and then continue without "
+                "--full-sync %s",
+                item->name, item->address.ip, item->address.port, item->name);
+    }
+    return code;
+}
+
 static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct cli_nodes nodes;
+    struct cli_nodes nodes, named = { 0 };
     int code = cli_nodes_choose(cli, "--at", arguments->values[ROLLING_AT], &nodes);
+    if (code == CLI_DONE && arguments->values[ROLLING_FULL_SYNC] != NULL)
+        code = rolling_choose_synced(cli, arguments->values[ROLLING_FULL_SYNC], &nodes, &named);
     if (code == CLI_DONE)
         code = rolling_check_all_answer(cli);
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
-        code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
+        code = rolling_prepare_replacement(cli, &nodes, &named, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE)
         code = rolling_check_keys(cli, &nodes);
     if (code == CLI_DONE)
         code = rolling_check_disks(cli, &nodes);
     if (code == CLI_DONE)
-        code = rolling_check_replicas(cli, &nodes, arguments->values[ROLLING_TO], true);
+        code = rolling_check_replicas(cli, &nodes, &named, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);
@@ -576,9 +591,10 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         }
         if (!cli->options.dry_run)
             code = cli_plan_confirm(cli, "Run these commands, one after the other?")
-                       ? rolling_do_all(cli, &nodes, arguments)
+                       ? rolling_do_all(cli, &nodes, &named, arguments)
                        : CLI_NOT_CONFIRMED;
     }
+    cli_nodes_free(&named);
     cli_nodes_free(&nodes);
     return code;
 }
@@ -591,7 +607,7 @@ static const struct cli_field rolling_fields[] = {
 
 const struct cli_command rolling_command = {
     .name = "rolling",
-    .usage = "[--at NODES] [--to PROGRAM] COMMAND [ARGUMENT...]",
+    .usage = "[--at NODES] [--to PROGRAM] [--full-sync NODES] COMMAND [ARGUMENT...]",
     .summary = "restart or upgrade one node at a time, by running a command",
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
@@ -604,10 +620,15 @@ const struct cli_command rolling_command = {
         "password among the arguments, so resume can't continue such a command.\n"
         "With --to, the command must restart the node with that program. Nodes that already run it "
         "are skipped. Nothing is run if the cluster has data that the program can't load, and no "
-        "further node is restarted if the program lacks a command that clients have used.",
+        "further node is restarted if the program lacks a command that clients have used.\n"
+        "A node that is older than its primary may skip writes until it is upgraded. Unless it "
+        "then has a full sync anyway, slotctl empties it to force one. Meanwhile, it can't replace "
+        "its primary.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)", .is_list = true },
-        [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" } },
+        [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" },
+        [ROLLING_FULL_SYNC] = { "--full-sync", "A,B",
+            "make sure that these nodes have a full sync after their command", .is_list = true } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
                       "Restarts all nodes without downtime." },
         { "slotctl -p 7001 rolling --to slotd ssh {host} systemctl restart redis-server",

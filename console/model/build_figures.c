@@ -41,6 +41,7 @@ static const struct {
     { "loading_eta_seconds", offsetof(struct model_figures, loading_left) },
     { "repl_backlog_size", offsetof(struct model_figures, backlog_size) },
     { "sync_full", offsetof(struct model_figures, full_syncs) },
+    { "sync_partial_ok", offsetof(struct model_figures, partial_syncs) },
     { "min_slaves_good_slaves", offsetof(struct model_figures, good_replicas) },
     { "rdb_last_save_time", offsetof(struct model_figures, saved_at) },
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },

@@ -391,6 +391,9 @@ bool operation_about_repeats(const json_t *about, const json_t *earlier)
     const json_t *command = json_object_get(about, "for_each_node");
     if (command == NULL || !json_equal(command, json_object_get(earlier, "for_each_node")))
         return json_equal(operation_about_work(about), operation_about_work(earlier));
+    const json_t *synced = json_object_get(earlier, "full_sync");
+    if (synced != NULL && !json_equal(synced, json_object_get(about, "full_sync")))
+        return false;
     json_array_foreach(json_object_get(earlier, "changes"), i, id)
     {
         if (!operation_about_has(json_object_get(about, "changes"), json_string_value(id)))

@@ -34,7 +34,8 @@ bool operation_about_is_valid(const json_t *about);
 /* Whether the two conflict. If so, `what` says where: "slots 5-9", or "nodes". */
 bool operation_about_collide(const json_t *one, const json_t *other, char *what, size_t size);
 /* Whether it does all that remains of an earlier operation: it has the same commands, or runs the
- * same "for_each_node" command on all nodes that the earlier one changes, in any order. */
+ * same "for_each_node" command on all nodes that the earlier one changes, in any order, and
+ * includes the "full_sync" of a node that the earlier one has left undone. */
 bool operation_about_repeats(const json_t *about, const json_t *earlier);
 /* Whether the operation ran on the cluster of this model. */
 bool operation_about_is_of(const json_t *about, const struct model *model);

@@ -29,10 +29,9 @@ static void start_old_cluster(const char *server, int primaries, const char *con
     port = cluster_first_port(cluster);
 }
 
-/* Returns the exit code of rolling. Its command names the node in a file, and waits until the test
- * has restarted that node with the program and the arguments. name: for --to; NULL: without that
- * option. */
-static int roll(const char *name, const char *program, const char *arguments)
+/* Runs slotctl with these words, restarts each node that the command of roll() names, and returns
+ * the exit code. */
+static int restart_for(const char *words, const char *program, const char *arguments)
 {
     const char *output = scratch_printf("%s/output", scratch_folder());
     const char *turn = scratch_printf("%s/turn", scratch_folder());
@@ -40,10 +39,7 @@ static int roll(const char *name, const char *program, const char *arguments)
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     int status;
     writer_wait_round(writer, SLOTCTL_LIMIT_MS);
-    pid_t pid = slotctl_start(
-        output, scratch_printf("-p %d --yes rolling %s sh -c 'echo {id} >$0.new && mv $0.new $0 && "
-                               "while [ -e $0 ]; do sleep 0.1; done' %s",
-                    port, name != NULL ? scratch_printf("--to %s", name) : "", turn));
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d --yes %s", port, words));
     for (;;) {
         wait_until(SLOTCTL_LIMIT_MS, file_exists(turn) || slotctl_has_ended(pid));
         if (!file_exists(turn))
@@ -67,6 +63,17 @@ static int roll(const char *name, const char *program, const char *arguments)
     return WEXITSTATUS(status);
 }
 
+/* The command names the node in the file "turn", and waits until the test has restarted that node.
+ * It fails if the file "turn.fail" exists. */
+static int roll(const char *options, const char *program, const char *arguments)
+{
+    return restart_for(
+        scratch_printf("rolling %s sh -c 'echo {id} >$0.new && mv $0.new $0 && "
+                       "while [ -e $0 ]; do sleep 0.1; done; ! rm $0.fail 2>&-' %s/turn",
+            options, scratch_folder()),
+        program, arguments);
+}
+
 /* Redis 8 replicates this command as HSETEX, which Redis 7.0 skips. */
 static void increment(struct node *replica)
 {
@@ -76,14 +83,67 @@ static void increment(struct node *replica)
     wait_until(20000, node_info_number(replica, "slave_repl_offset") >= offset);
 }
 
+static void expect_increments(struct node *replica, const char *sum)
+{
+    node_expect(replica, "OK", "READONLY");
+    node_expect(replica, sum, "HGET h f");
+}
+
+/* A backup counts as a full sync of the primary. */
+static void increment_and_back_up(struct node *replica)
+{
+    increment(replica);
+    cr_expect_eq(
+        slotctl("-p %d --yes backup %s/backup-%d", port, scratch_folder(), node_port(replica)), 0,
+        "%s", slotctl_output);
+}
+
 Test(console_rolling_to, a_former_primary_gets_what_it_skipped_before_its_upgrade, LONG_TEST)
 {
     const char *newer = node_find_peer("redis");
     start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
-    before_stop = increment;
-    cr_assert_eq(roll(NULL, newer, NULL), 0, "%s", slotctl_output);
-    node_expect(cluster->nodes[0], "OK", "READONLY");
-    node_expect(cluster->nodes[0], "2", "HGET h f");
+    before_stop = increment_and_back_up;
+    cr_assert_eq(roll("", newer, NULL), 0, "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "2");
+}
+
+static void increment_and_fail(struct node *replica)
+{
+    increment(replica);
+    if (replica == cluster->nodes[0])
+        file_write(scratch_printf("%s/turn.fail", scratch_folder()), "", 0);
+}
+
+Test(console_rolling_to, the_need_for_a_full_sync_outlasts_a_failed_command, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    before_stop = increment_and_fail;
+    cr_assert_eq(roll("", newer, NULL), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("--at %d --full-sync %d", port, port)), "%s",
+        slotctl_output);
+    before_stop = NULL;
+    cr_assert_eq(restart_for("resume 1", newer, NULL), 0, "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "2");
+}
+
+Test(
+    console_rolling_to, a_restart_does_not_hide_that_an_older_replica_has_skipped_writes, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    int other = node_port(cluster->nodes[1]);
+    cr_assert_eq(roll(scratch_printf("--at %d", other), newer, NULL), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, other), 0, "%s", slotctl_output);
+    increment(cluster->nodes[0]);
+    cr_expect_eq(slotctl("-p %d --yes rolling true", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("a restart would hide that"), "%s", slotctl_output);
+
+    const char *options = scratch_printf("--at %d --full-sync %d", port, port);
+    cr_expect_eq(roll(options, old_server, NULL), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(options), "%s", slotctl_output);
+    cr_assert_eq(roll(options, newer, NULL), 0, "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "1");
 }
 
 static int count_slotd(void)
@@ -105,14 +165,14 @@ Test(console_rolling_to, slotd_replaces_redis)
     start_old_cluster("redis-server", 1, "");
     cr_expect_eq(slotctl("-p %d --yes rolling --to slotd true", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("after the command, not slotd"), "%s", slotctl_output);
-    cr_assert_eq(roll("slotd", slotd, NULL), 0, "%s", slotctl_output);
+    cr_assert_eq(roll("--to slotd", slotd, NULL), 0, "%s", slotctl_output);
     cr_expect_eq(count_slotd(), 2);
     cr_expect_eq(slotctl("-p %d rolling --to slotd false", port), 0, "%s", slotctl_output);
 
     /* Redis 7.0 lacks this command, so it must not take over. */
     struct node *primary = cluster->nodes[1];
     node_expect(primary, "[-2]", "HTTL hash FIELDS 1 field");
-    cr_expect_eq(roll("redis", old_server, NULL), 1, "%s", slotctl_output);
+    cr_expect_eq(roll("--to redis", old_server, NULL), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("has executed the command httl"), "%s", slotctl_output);
     cr_expect(node_has_role(primary, "master"));
 }
@@ -129,9 +189,9 @@ static void replace_and_return(const char *name, const char *arguments)
     }
     node_expect(owner, "1", "HSET hash field value");
     node_expect(owner, "[1]", "HEXPIRE hash 100000 FIELDS 1 field");
-    cr_assert_eq(roll("slotd", slotd, arguments), 0, "%s", slotctl_output);
+    cr_assert_eq(roll("--to slotd", slotd, arguments), 0, "%s", slotctl_output);
     cr_expect_eq(count_slotd(), cluster->count);
-    cr_assert_eq(roll(name, old_server, NULL), 0, "%s", slotctl_output);
+    cr_assert_eq(roll(scratch_printf("--to %s", name), old_server, NULL), 0, "%s", slotctl_output);
     cr_expect_eq(count_slotd(), 0);
     node_expect(cluster_owner_of_key(cluster, "hash"), "[1]", "HPERSIST hash FIELDS 1 field");
 }

@@ -1,0 +1,86 @@
+#include "console/cli/rolling_sync.h"
+
+#include "console/cli/cli_plan.h"
+#include "console/cli/wait.h"
+#include <string.h>
+
+/* NULL: the node is not a replica, or it or its primary is not in the model. */
+static const struct model_node *rolling_sync_primary(const struct model *model, int node)
+{
+    int primary = node != MODEL_NOBODY && model->nodes[node]->replica
+                      ? model_find_id(model, &model->nodes[node]->primary)
+                      : MODEL_NOBODY;
+    return primary != MODEL_NOBODY ? model->nodes[primary] : NULL;
+}
+
+bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
+{
+    int index = model_find_id(model, id);
+    if (index == MODEL_NOBODY)
+        return false;
+    const struct model_node *node = model->nodes[index];
+    int other =
+        node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
+    return other != MODEL_NOBODY && (node->replica || node->slot_count > 0) &&
+           !model_version_reads(node->figures.version, model->nodes[other]->figures.version);
+}
+
+struct rolling_sync rolling_sync_begin(
+    const struct model *model, const struct node_id *id, bool is_required)
+{
+    int index = model_find_id(model, id);
+    const struct model_node *node = model->nodes[index],
+                            *primary = rolling_sync_primary(model, index);
+    struct rolling_sync before = { .is_required = is_required ||
+                                                  model_node_has_skipped_writes(node) ||
+                                                  model_missing_keys(model, node) > 0 };
+    memcpy(before.run_id, node->run_id, sizeof before.run_id);
+    if (primary != NULL) {
+        memcpy(before.primary_run_id, primary->run_id, sizeof before.primary_run_id);
+        before.partial_syncs = primary->figures.partial_syncs;
+    }
+    return before;
+}
+
+/* The primary's count of full syncs would prove nothing: it includes those of other replicas, and
+ * backups. */
+static bool rolling_sync_has_happened(const struct model_node *node,
+    const struct model_node *primary, const struct rolling_sync *before)
+{
+    return strcmp(node->run_id, before->run_id) != 0 &&
+           strcmp(primary->run_id, before->primary_run_id) == 0 &&
+           primary->figures.partial_syncs == before->partial_syncs;
+}
+
+int rolling_sync_finish(
+    struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
+{
+    struct plan plan;
+    struct error error;
+    const struct model *model = cli_model(cli);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    int index = model_find_id(model, &node->id);
+    const struct model_node *primary = rolling_sync_primary(model, index);
+    if (primary == NULL)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s needs a full sync, but is not a replica now; slotctl check shows the state of its "
+            "shard",
+            node->name);
+    if (!model_node_reads_all(model->nodes[index], primary))
+        return !before->is_required
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_PROBLEM,
+                         "%s needs a full sync, but still can't read all data of its primary. "
+                         "After this restart, slotctl check may no longer report that it has "
+                         "skipped writes. Upgrade it, or use slotctl replace",
+                         node->name);
+    if (rolling_sync_has_happened(model->nodes[index], primary, before))
+        return CLI_DONE;
+    cli_print(cli, "%s may have skipped commands before its upgrade, so it needs a full sync\n",
+        node->name);
+    int code = plan_full_sync(model, index, &plan, &error)
+                   ? cli_plan_run(cli, &plan)
+                   : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, -1) : code;
+}

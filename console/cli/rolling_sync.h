@@ -1,0 +1,28 @@
+/* A replica that is older than its primary skips the commands that it doesn't know, until the
+ * moment it is stopped. After a restart from its RDB file, it would continue at its offset, and
+ * nothing would show what it lacks. So `rolling` makes sure that it gets a full sync. */
+#ifndef CONSOLE_CLI_ROLLING_SYNC_H
+#define CONSOLE_CLI_ROLLING_SYNC_H
+
+#include "console/cli/cli_nodes.h"
+
+/* Whether the node is older than its primary, or than the replica that would take over from it. */
+bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
+
+/* The state of a node and its primary just before the node's command. */
+struct rolling_sync {
+    bool is_required; /* by --full-sync, or because the node is known to have skipped writes */
+    char run_id[41], primary_run_id[41];
+    int64_t partial_syncs; /* of the primary */
+};
+
+/* The node must be in the model. */
+struct rolling_sync rolling_sync_begin(
+    const struct model *model, const struct node_id *id, bool is_required);
+/* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A
+ * node that is still too old for that is left alone, which is an error if the sync is required.
+ * Returns an exit code. */
+int rolling_sync_finish(
+    struct cli *cli, const struct cli_node *node, const struct rolling_sync *before);
+
+#endif
