@@ -73,11 +73,11 @@ struct aof_load_result {
     /* The replication stream that the last increment names; empty: none does. Then the two
      * offsets are estimates, and count from the end of the base. */
     char stream_id[JOURNAL_ID_LEN + 1];
-    bool has_ended;     /* the line that ends slotd's part of a file came last */
-    int64_t stream_end; /* the offset at which the files end */
-    int64_t last_write; /* the offset at which the last write ends; 0: none */
-    time_t modified;    /* when the files were last written to */
-    int64_t truncated;  /* bytes cut off the last file */
+    bool has_ended;      /* the line that ends slotd's part of a file came last */
+    int64_t stream_end;  /* the offset at which the files end */
+    int64_t last_write;  /* the offset at which the last write ends; 0: none */
+    int64_t modified_ms; /* Unix time at which the files were last written to */
+    int64_t truncated;   /* bytes cut off the last file */
 };
 
 /* Whether there are files to load. Blocks. */

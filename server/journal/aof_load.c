@@ -374,8 +374,8 @@ static bool aof_load_file(struct input *in, struct error *error)
         return false;
     }
     in->size = status.st_size;
-    if (status.st_mtime > in->result->modified)
-        in->result->modified = status.st_mtime;
+    if (clock_ms_of(status.st_mtim) > in->result->modified_ms)
+        in->result->modified_ms = clock_ms_of(status.st_mtim);
     aof_load_seek(in, 0);
     bool good = aof_load_contents(in, error);
     in->result->bytes += in->size;

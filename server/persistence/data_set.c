@@ -277,9 +277,9 @@ struct node_id data_set_named_provisional(void)
 }
 
 /* more: bytes of the stream that were read after the RDB file. */
-static void data_set_note_origin(int64_t more, time_t modified)
+static void data_set_note_origin(int64_t more, int64_t modified_ms)
 {
-    atomic_store(&current_ms, (int64_t)modified * 1000);
+    atomic_store(&current_ms, modified_ms);
     data_set_set_provisional(&last_file.provisional, last_file.origin);
     data_set_set_synced_offset(data_set_is_of_my_shard() ? last_file.offset + more : -1);
 }
@@ -492,7 +492,7 @@ static void data_set_note_aof_origin(const struct aof_load_result *result)
     } else if (last_file.stream.id[0] != '\0') {
         end = 0; /* the SELECT at the start of an increment is not from the stream */
     }
-    data_set_note_origin(end, result->modified);
+    data_set_note_origin(end, result->modified_ms);
     data_set_set_aof_stream(last_file.stream);
     atomic_store(&aof_last_write, last_file.offset + result->last_write);
     if (last_file.has_offset || data_set_last_read().keys == 0)
@@ -544,7 +544,7 @@ bool data_set_read_rdb(
     fstat(fd, &status);
     close(fd);
     if (ok) {
-        data_set_note_origin(0, status.st_mtime);
+        data_set_note_origin(0, clock_ms_of(status.st_mtim));
         log_write(LOG_NOTICE, "DB loaded from disk: %.3f seconds",
             (double)(clock_monotonic_ms() - start) / 1000);
     }

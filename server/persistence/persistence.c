@@ -162,6 +162,13 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 
 /* ---- Loading ---- */
 
+static void persistence_name_copy(char name[PERSISTENCE_NAME_MAX], int64_t unix_ms)
+{
+    char *path = config_text(CONFIG_DBFILENAME);
+    snprintf(name, PERSISTENCE_NAME_MAX, "%s.replaced-%lld", path, (long long)unix_ms);
+    free(path);
+}
+
 /* The files of persistence_save_copy whose names end with this glob pattern, oldest first. The
  * caller frees them with globfree. */
 static glob_t persistence_find_copies(const char *end)
@@ -177,6 +184,36 @@ static glob_t persistence_find_copies(const char *end)
     buffer_free(&pattern);
     free(path);
     return copies;
+}
+
+static size_t persistence_find_largest(const glob_t *files)
+{
+    size_t largest = 0;
+    off_t most = 0;
+    for (size_t i = 0; i < files->gl_pathc; i++) {
+        struct stat status;
+        if (stat(files->gl_pathv[i], &status) == 0 && status.st_size > most) {
+            most = status.st_size;
+            largest = i;
+        }
+    }
+    return largest;
+}
+
+/* The oldest and the largest copy stay, too: if a primary keeps crashing, one of them has the data
+ * from before the crashes. */
+static void persistence_remove_old_copies(const char *newest)
+{
+    glob_t copies = persistence_find_copies("*[0-9]");
+    size_t largest = persistence_find_largest(&copies);
+    for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++) {
+        const char *name = copies.gl_pathv[i];
+        if (i != largest && strcmp(name, newest) != 0 && unlink(name) == 0)
+            log_write(LOG_WARNING,
+                "Deleted %s: only the oldest copy, the largest and the %d newest ones are kept",
+                name, NEWEST_COPIES);
+    }
+    globfree(&copies);
 }
 
 /* The file left by a killed save may be large, and the disk may be full. */
@@ -205,6 +242,32 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
     return ok;
 }
 
+/* The append-only file is outdated if it was disabled for a while, or if the node has crashed before
+ * the first rewrite after a full sync had ended. The next save would then overwrite an RDB file that
+ * may be the only one with the data. */
+static void persistence_keep_newer_dump(void)
+{
+    char *path = config_text(CONFIG_DBFILENAME), name[PERSISTENCE_NAME_MAX];
+    struct stat status;
+    struct error ignored;
+    uint64_t keys;
+    if (stat(path, &status) == 0 && clock_ms_of(status.st_mtim) > data_set_current_ms() &&
+        data_set_check_rdb(path, &keys, &ignored) && keys > data_set_count_keys()) {
+        persistence_name_copy(name, clock_ms_of(status.st_mtim));
+        bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
+        log_write(LOG_WARNING,
+            "The append-only file was loaded, but may be outdated: %s is newer and has more keys "
+            "(%llu). %s %s. If keys are missing, use slotctl restore --missing with that file",
+            path, (unsigned long long)keys,
+            is_kept ? "That file was kept as"
+                    : "Copy it before the next save; it could not be kept as",
+            name);
+        if (is_kept)
+            persistence_remove_old_copies(name);
+    }
+    free(path);
+}
+
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A
  * redis-server would then start empty, and replace that file with an empty one. */
 bool persistence_load(bool is_replica, struct error *error)
@@ -214,6 +277,8 @@ bool persistence_load(bool is_replica, struct error *error)
     bool ok = !uses_aof || data_set_read_aof(aof, &has_aof, error);
     if (ok && !has_aof)
         ok = persistence_load_dump(is_replica, &has_dump, error);
+    else if (ok)
+        persistence_keep_newer_dump();
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
     int64_t offset = data_set_count_keys() > 0 ? data_set_synced_offset() : data_set_aof_offset();
     if (ok && has_aof && offset > journal_offset(journal))
@@ -287,42 +352,10 @@ static void persistence_copy_ended(void *context, const struct error *error)
     pthread_mutex_unlock(&copy->mutex);
 }
 
-static size_t persistence_find_largest(const glob_t *files)
-{
-    size_t largest = 0;
-    off_t most = 0;
-    for (size_t i = 0; i < files->gl_pathc; i++) {
-        struct stat status;
-        if (stat(files->gl_pathv[i], &status) == 0 && status.st_size > most) {
-            most = status.st_size;
-            largest = i;
-        }
-    }
-    return largest;
-}
-
-/* The oldest and the largest copy stay, too: if a primary keeps crashing, one of them has the data
- * from before the crashes. */
-static void persistence_remove_old_copies(const char *newest)
-{
-    glob_t copies = persistence_find_copies("*[0-9]");
-    size_t largest = persistence_find_largest(&copies);
-    for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++) {
-        const char *name = copies.gl_pathv[i];
-        if (i != largest && strcmp(name, newest) != 0 && unlink(name) == 0)
-            log_write(LOG_WARNING,
-                "Deleted %s: only the oldest copy, the largest and the %d newest ones are kept",
-                name, NEWEST_COPIES);
-    }
-    globfree(&copies);
-}
-
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)
 {
     struct copy copy = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, .error = error };
-    char *path = config_text(CONFIG_DBFILENAME);
-    snprintf(name, PERSISTENCE_NAME_MAX, "%s.replaced-%lld", path, (long long)clock_unix_ms());
-    free(path);
+    persistence_name_copy(name, clock_unix_ms());
     snapshotter_request(
         snapshotter, snapshot_file_create(&(struct snapshot_file_options){
                          .path = name, .done = persistence_copy_ended, .context = &copy }));

@@ -3,6 +3,7 @@
 #define SERVER_SYS_CLOCK_H
 
 #include <stdint.h>
+#include <time.h>
 
 int64_t clock_unix_ms(void);
 int64_t clock_unix_us(void);
@@ -10,6 +11,11 @@ int64_t clock_unix_coarse_ms(void); /* up to 10 ms behind, and cheaper */
 int64_t clock_monotonic_ms(void);
 int64_t clock_monotonic_us(void);
 int64_t clock_boot_ms(void); /* monotonic; keeps counting while the machine is suspended */
+
+static inline int64_t clock_ms_of(struct timespec time)
+{
+    return (int64_t)time.tv_sec * 1000 + time.tv_nsec / 1000000;
+}
 
 /* Ticks of a constant rate, cheap to read. Compare them within one process only. */
 static inline uint64_t clock_ticks(void)

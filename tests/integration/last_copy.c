@@ -817,6 +817,26 @@ static size_t count_copies(struct node *node)
     return count;
 }
 
+Test(last_copy, a_dump_is_kept_if_the_append_only_file_is_outdated)
+{
+    struct node *node = node_start("appendonly yes\nsave 3600 1\n");
+    node_expect(node, "OK", "SET old 1");
+    node_stop(node);
+    node_restart(node);
+    cr_expect_eq(count_copies(node), 0, "the RDB file is newer, but has the same keys");
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    wait_until(20000, node_info_number(node, "aof_enabled") == 0);
+    node_expect(node, "OK", "SET new 1");
+    for (int64_t since = now_ms(); now_ms() < since + 20;) /* file times are coarse */
+        node_expect(node, "OK", "SAVE");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 10000000 appendonly yes");
+    for (int restarts = 0; restarts < 2; restarts++) {
+        node_kill(node);
+        node_restart(node);
+        cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
+    }
+}
+
 /* Both hosts were off for an hour. The first time, the file of the primary is complete. */
 Test(last_copy, restarted_replica_saves_a_write_that_its_primary_has_lost)
 {
