@@ -583,6 +583,11 @@ static bool guard_check_take_over(
             "run slotctl remove %s",
             recovery_describe_copy(model, primary, &recovery).text,
             finding_node_name(model, primary).text, finding_node_name(model, primary).text);
+    if (recovery.copy < request->copy && recovery.copy == RECOVERY_NO_COPY &&
+        !model_node_is_lost(model->nodes[primary]))
+        return error_set(error, "%s, so a takeover would lose the keys of %s, which is running",
+            recovery_describe_copy(model, primary, &recovery).text,
+            finding_node_name(model, primary).text);
     if (recovery.copy < request->copy)
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,
