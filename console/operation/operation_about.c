@@ -127,10 +127,10 @@ static json_t *operation_about_reshard(
 /* Brings back a replica that has left the cluster in order to copy its data again. */
 static json_t *operation_about_return_replica(const struct plan *plan)
 {
-    const struct plan_step *reset = &plan->steps[0], *meet = &plan->steps[1];
+    const struct plan_step *meet = plan_find_step(plan, PLAN_MEET);
     char address[ADDRESS_TEXT_MAX];
     struct buffer line = { 0 };
-    address_format(address, &plan->nodes[reset->node].address);
+    address_format(address, &plan->nodes[meet->node].address);
     buffer_printf(&line, "add %s --to %s", address, plan->nodes[meet->peer].id.text);
     return operation_about_buffer(&line);
 }
@@ -177,7 +177,7 @@ static json_t *operation_about_continue(const struct plan *plan)
     struct buffer line = { 0 };
     if (plan->kind == PLAN_REBALANCE)
         json_array_append_new(lines, json_string("fix slots-open"));
-    if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
+    if (plan->kind == PLAN_REPAIR && plan_find_step(plan, PLAN_RESET) != NULL)
         json_array_append_new(lines, operation_about_return_replica(plan));
     plan_write_command(plan, &line);
     json_array_append_new(lines, operation_about_buffer(&line));

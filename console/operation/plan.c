@@ -3,6 +3,14 @@
 #include "common/memory.h"
 #include <stdlib.h>
 
+const struct plan_step *plan_find_step(const struct plan *plan, enum plan_step_kind kind)
+{
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == kind)
+            return &plan->steps[i];
+    return NULL;
+}
+
 void plan_free(struct plan *plan)
 {
     for (size_t i = 0; i < plan->step_count; i++)

@@ -116,14 +116,15 @@ struct plan {
     /* Of a rebalance, in percent: the deviation above which it moves slots, and how far the worst
      * node is from its share now. */
     double threshold, distance;
-    char finding[32]; /* of a repair: the name of the finding's row */
-    bool has_price;   /* of a repair: has a cost, which the user must see in its notes */
-    bool hides_keys;  /* a node that keys are moved from: see model_node_may_hide_keys */
-    bool merges;      /* of a repair: it moves keys that may be outdated, as the user has asked */
-    bool tls;         /* of PLAN_TLS: it is switched on */
-    int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
-    int64_t seconds;  /* estimated duration; -1: not known */
-    char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
+    char finding[32];   /* of a repair: the name of the finding's row */
+    bool is_precaution; /* of a repair: check doesn't report that finding */
+    bool has_price;     /* of a repair: has a cost, which the user must see in its notes */
+    bool hides_keys;    /* a node that keys are moved from: see model_node_may_hide_keys */
+    bool merges;        /* of a repair: it moves keys that may be outdated, as the user has asked */
+    bool tls;           /* of PLAN_TLS: it is switched on */
+    int port_offset;    /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
+    int64_t seconds;    /* estimated duration; -1: not known */
+    char notes[1024];   /* what one should know before confirming; lines that end with '\n' */
     /* How its slots move, in a sentence. Empty for a repair, and if the user has chosen MIGRATE. */
     char method[320];
     char losses[200]; /* see plan_losses */
@@ -133,6 +134,8 @@ struct plan {
 };
 
 void plan_free(struct plan *plan); /* leaves it zeroed */
+/* The first step of this kind, or NULL. */
+const struct plan_step *plan_find_step(const struct plan *plan, enum plan_step_kind kind);
 void plan_copy(struct plan *to, const struct plan *from);
 
 /* --- Making plans. On failure nothing is allocated, and the error says what would be right. --- */

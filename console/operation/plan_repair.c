@@ -166,10 +166,11 @@ static unsigned plan_repair_count_slots(const struct plan_step *step)
 static void plan_repair_write_summary(const struct plan *plan, struct buffer *out)
 {
     size_t most = 0, more = 0;
-    if (plan->step_count > 0 && plan->steps[0].kind == PLAN_RESET) { /* see plan_repair_copy */
-        plan_text_write_node(plan, plan->steps[0].node, out);
+    if (plan_find_step(plan, PLAN_RESET) != NULL) { /* see plan_repair_copy */
+        const struct plan_step *meet = plan_find_step(plan, PLAN_MEET);
+        plan_text_write_node(plan, meet->node, out);
         buffer_append_text(out, " copies all data of ");
-        plan_text_write_node(plan, plan->steps[1].peer, out);
+        plan_text_write_node(plan, meet->peer, out);
         buffer_append_text(out, " again");
         return;
     }

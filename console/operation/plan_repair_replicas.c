@@ -73,14 +73,26 @@ static bool plan_repair_add_full_sync(
     if (model->nodes[primary]->figures.busy_script[0] != '\0')
         return error_set(error, "%s can't send a copy of its data until its %s has ended",
             finding_node_name(model, primary).text, model->nodes[primary]->figures.busy_script);
+    if (!model_node_is_slotd(model->nodes[replica]) &&
+        setting_number(&model->nodes[replica]->settings, SETTING_VALIDITY_FACTOR, 1) == 0)
+        return error_set(error,
+            "%s must be emptied for a full sync, and could then be elected without keys, because "
+            "its "
+            "cluster-replica-validity-factor is 0. First raise that with CONFIG SET",
+            finding_node_name(model, replica).text);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
+    enum model_saving saving = model_node_saving(model->nodes[primary]);
+    if (saving ==
+        MODEL_SAVES_RDB) /* its file may lack much of what the replica is about to delete */
+        plan_add_step(plan, PLAN_SAVE, peer, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_MEET, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     plan_add_step(plan, PLAN_SYNC, node, peer);
-    plan_note(plan, "until the data is copied, %s can't take over",
-        finding_node_name(model, replica).text);
+    plan_note(plan, "%s deletes its keys, and can't take over until they are copied again%s",
+        finding_node_name(model, replica).text,
+        saving == MODEL_SAVES_NOTHING ? "; its primary saves nothing to disk" : "");
     plan_note_needed_replica(plan, model, replica);
     return true;
 }
@@ -96,7 +108,9 @@ bool plan_repair_copy(const struct repair *repair)
 
 bool plan_full_sync(const struct model *model, int replica, struct plan *plan, struct error *error)
 {
-    *plan = (struct plan){ .kind = PLAN_REPAIR, .seconds = -1, .finding = "replica-incomplete" };
+    *plan = (struct plan){
+        .kind = PLAN_REPAIR, .seconds = -1, .finding = "replica-incomplete", .is_precaution = true
+    };
     if (!plan_repair_add_full_sync(plan, model, replica, error))
         return false;
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);

@@ -227,7 +227,8 @@ void step_write_resume(struct operation *operation, int node)
     struct buffer command = { 0 };
     buffer_printf(&command, "%s ", step_command_line(operation, node).text);
     size_t start = command.len;
-    if (file != NULL && operation->plan.kind != PLAN_REPAIR) /* fix finds out what is left */
+    /* fix finds out what is left of a repair. */
+    if (file != NULL && (operation->plan.kind != PLAN_REPAIR || operation->plan.is_precaution))
         buffer_printf(&command, "resume %u", operation_file_number(file));
     else
         plan_write_command(&operation->plan, &command);

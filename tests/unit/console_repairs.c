@@ -87,6 +87,23 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, a_replica_is_emptied_only_with_precautions)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int replica = fake_cluster_find(model, 7004);
+    set_directive(7001, "save", "3600 1");
+    set_directive(7001, "appendonly", "no");
+    cr_assert(plan_full_sync(model, replica, &plan, &error), "%s", error.text);
+    cr_expect_eq(plan.steps[0].kind, PLAN_SAVE);
+    cr_expect_eq(plan.nodes[plan.steps[0].node].address.port, 7001);
+    plan_free(&plan);
+    strcpy(model->nodes[replica]->figures.version, "redis 8.6.0");
+    set_directive(7004, "cluster-replica-validity-factor", "0");
+    cr_expect_not(plan_full_sync(model, replica, &plan, &error));
+}
+
 Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
