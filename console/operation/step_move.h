@@ -46,6 +46,8 @@ struct moving_slot {
     int64_t failing_since;  /* client_now() at the first of them */
 
     unsigned takes;      /* attempts to make the target the owner */
+    int64_t viewed_at;   /* when its view was requested; wall clock, which runs during a suspend */
+    unsigned old_views;  /* that have arrived too late */
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
     unsigned keys_found; /* how often the source still had keys when the slot was closed */
     unsigned unanswered; /* other primaries that haven't answered yet */
@@ -283,10 +285,8 @@ bool step_move_replicas_have_all(struct operation *operation);
  * called, and step_move_slot_take for the slots that have set awaits_roles. In an atomic batch,
  * step_check_continue is called instead. */
 bool step_roles_are_known(struct operation *operation);
-/* Whether source or target has a replica, and none is known to have taken over. */
-bool step_roles_can_change(const struct operation *operation);
-/* Looks for a takeover in a reply to CLUSTER NODES, and sets roles.replaced. Ignores an error. */
-void step_roles_check_reply(struct operation *operation, redisReply *reply, const char *error);
+/* Looks for a takeover in the view of any node, and sets roles.replaced. */
+void step_roles_check_view(struct operation *operation, const struct model_view *view);
 
 /* --- step_move_last.c --- */
 

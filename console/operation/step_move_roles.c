@@ -89,24 +89,23 @@ static void step_roles_continue(struct operation *operation)
     step_move_slot_send(operation);
 }
 
-/* If a node doesn't answer, the commands of the move itself fail. */
-void step_roles_check_reply(struct operation *operation, redisReply *reply, const char *error)
+void step_roles_check_view(struct operation *operation, const struct model_view *view)
 {
-    struct step_move *move = operation->move;
+    step_roles_check(operation, view, operation->move->source);
+    step_roles_check(operation, view, operation->move->target);
+}
+
+/* If a node doesn't answer, the commands of the move itself fail. */
+static void step_roles_on_nodes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
     struct model_view view;
     struct bytes text;
     struct error wrong;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
-        step_roles_check(operation, &view, move->source);
-        step_roles_check(operation, &view, move->target);
+        step_roles_check_view(operation, &view);
         model_view_free(&view);
     }
-}
-
-static void step_roles_on_nodes(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    step_roles_check_reply(operation, reply, error);
     step_roles_answered(operation);
 }
 
@@ -145,7 +144,8 @@ static void step_roles_ask(struct operation *operation)
         argv, 2);
 }
 
-bool step_roles_can_change(const struct operation *operation)
+/* Whether source or target has a replica, and none is known to have taken over. */
+static bool step_roles_can_change(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
     const struct plan_node *nodes = operation->plan.nodes;

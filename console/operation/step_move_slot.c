@@ -30,6 +30,7 @@ enum {
     MIGRATE_LIMIT_MS = 30000, /* how long the console waits for the source */
     MIGRATE_TRIES = 6,        /* in a row */
     CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
+    VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
@@ -605,46 +606,79 @@ static void step_slot_on_taken(
         operation->move->roles.known_at = 0;
     if (reply_is_ok(reply))
         step_slot_tell_primaries(slot);
-    else if (reply == NULL && operation->move->roles.target_volatile)
+    else if (reply == NULL)
         step_slot_take_later(slot, error);
     else
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
 }
 
-static void step_slot_take_unless_replaced(struct moving_slot *slot)
+static void step_slot_abandon(struct moving_slot *slot)
 {
-    const struct step_move *move = slot->operation->move;
-    if (move->roles.replaced)
-        step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
-    else
-        step_slot_set_owner(
-            slot, move->target, move->roles.target_volatile ? 1 : STEP_TRIES, step_slot_on_taken);
+    slot->closed = true;
+    step_move_slot_failed(slot, slot->operation->move->target, "the move",
+        "it no longer imports the slot, perhaps because another program has moved it. Run slotctl "
+        "check");
 }
 
+/* Whether the target, whose view this is, owns the slot or imports it from the source. */
+static bool step_slot_is_expected(const struct moving_slot *slot, const struct model_view *view)
+{
+    const struct operation *operation = slot->operation;
+    const struct model_view_node *own = model_view_own(view);
+    for (size_t i = 0; i < view->move_count; i++)
+        if (view->moves[i].slot == slot->number)
+            return view->moves[i].importing &&
+                   node_id_equal(
+                       &view->moves[i].peer, &operation->plan.nodes[operation->move->source].id);
+    for (size_t i = 0; i < own->range_count; i++)
+        if (own->ranges[i].first <= slot->number && slot->number <= own->ranges[i].last)
+            return true;
+    return false;
+}
+
+/* While this process was suspended or paused, another program may have moved the slot elsewhere. The
+ * source then has no keys of it either, and a new claim would make the owner delete them. */
 static void step_slot_on_target_view(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    step_roles_check_reply(operation, reply, error);
-    if (reply != NULL) {
-        step_slot_take_unless_replaced(context);
+    struct moving_slot *slot = context;
+    struct step_move *move = operation->move;
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    if (error != NULL || !reply_text(reply, &text) || !model_view_parse(text, &view, &wrong)) {
+        move->roles.known_at = 0;
+        step_slot_take_later(slot, error != NULL ? error : "unexpected reply to CLUSTER NODES");
         return;
     }
-    operation->move->roles.known_at = 0;
-    step_slot_take_later(context, error);
+    step_roles_check_view(operation, &view);
+    bool is_expected = step_slot_is_expected(slot, &view);
+    model_view_free(&view);
+    if (move->roles.replaced)
+        step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");
+    else if (!is_expected)
+        step_slot_abandon(slot);
+    else if (client_wall_clock() - slot->viewed_at > VIEW_FRESH_MS &&
+             ++slot->old_views < STEP_TRIES)
+        step_move_slot_take(slot);
+    else
+        step_slot_set_owner(slot, node, 1, step_slot_on_taken);
 }
 
 void step_move_slot_take(struct moving_slot *slot)
 {
     static const struct bytes nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
     const struct step_move *move = slot->operation->move;
-    if (!step_roles_are_known(slot->operation))
+    if (!step_roles_are_known(slot->operation)) {
         slot->awaits_roles = true;
-    else if (!step_roles_can_change(slot->operation))
-        step_slot_take_unless_replaced(slot);
-    else if (move->roles.target_volatile && move->roles.target_silent)
+    } else if (move->roles.replaced) {
+        step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
+    } else if (move->roles.target_volatile && move->roles.target_silent) {
         step_slot_take_later(slot, "it doesn't answer");
-    else
+    } else {
+        slot->viewed_at = client_wall_clock();
         step_move_slot_ask(slot, move->target, step_slot_on_target_view, nodes, 2);
+    }
 }
 
 static void step_slot_on_clear(struct moving_slot *slot)

@@ -336,6 +336,28 @@ static void failed_create_continues(void)
 
 TEST_BOTH(console_interrupted, failed_create_continues)
 
+static void suspended_reshard_leaves_a_slot_that_has_moved_elsewhere(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *source = cluster->nodes[0], *third = cluster->nodes[1],
+                *target = cluster->nodes[2];
+    start(scratch_printf("-p %d %s reshard --to %s --range 250 --yes", node_port(source),
+        slotctl_add_ballast(cluster, 250), node_id(target)));
+    wait_until(30000, strcmp(node_text(target, "DBSIZE"), "0") != 0);
+    kill(pid, SIGSTOP);
+    node_expect(source, "OK", "FLUSHALL");
+    node_expect(target, "OK", "FLUSHALL");
+    node_expect(third, "OK", "CLUSTER SETSLOT 250 IMPORTING %s", node_id(source));
+    for (int i = 1; i <= 3; i++)
+        node_expect(cluster->nodes[i % 3], "OK", "CLUSTER SETSLOT 250 NODE %s", node_id(third));
+    node_expect(target, "OK", "CLUSTER SETSLOT 250 STABLE");
+    kill(pid, SIGCONT);
+    cr_expect_eq(finish(), 1, "%s", slotctl_output);
+    cr_expect_null(strstr(cluster_nodes_line(target, target), " 250"), "%s", slotctl_output);
+}
+
+TEST_BOTH(console_interrupted, suspended_reshard_leaves_a_slot_that_has_moved_elsewhere)
+
 /* An empty file can be left by a power cut, and by earlier versions. */
 Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locked, LONG_TEST)
 {
