@@ -33,6 +33,11 @@
  * does one that has asked for votes; but after a second without enough of them, it gives up
  * (election_promise). A redis-server promises nothing.
  *
+ * Redis 8 and Valkey never gossip about the receiver of a message. So after this node may have been
+ * considered failed, an answer without an opinion counts as an objection, for as long as a replica
+ * would need to begin its election. If the replica begins it later, for example after a failed
+ * attempt, this node takes writes until it gets the request for votes or hears of the result.
+ *
  * To get the lease back, the answers of a majority are not enough if there are redis-server nodes.
  * Such a node answers before it looks at the slots in the PING, and then tells the sender that it
  * has been replaced only if it has a connection of its own to it. So the replicas are asked, too:
@@ -60,7 +65,9 @@
 enum {
     PATIENCE = 2000,        /* ms */
     REPLICA_PATIENCE = 500, /* ms; a redis-server connects again within 100 */
-    RENEWALS = 2,           /* in a node timeout */
+    ELECTION_DELAY =
+        1000,     /* ms; of the best redis-server replica at most, and more for each rank */
+    RENEWALS = 2, /* in a node timeout */
 };
 
 /* Whether the node is a replica of this one that could be elected in its place. */
@@ -94,6 +101,8 @@ void lease_ping_answered(
         return;
     if (node->primary == cluster->myself)
         node->confirmed = sent;
+    if (node->answered < cluster->lease.suspected)
+        node->reached = cluster->now;
     if ((node->primary != cluster->myself || promises) && sent > node->answered)
         node->answered = sent;
     if (!lease_is_held(cluster))
@@ -134,6 +143,7 @@ void lease_doubt(struct cluster *cluster)
         cluster_log(cluster, LOG_NOTICE,
             "Other nodes consider this primary failed, or may elect one of its replicas. Writes "
             "are blocked until a majority of the primaries has answered");
+    cluster->lease.suspected = cluster->now;
     lease_ask(cluster);
 }
 
@@ -144,6 +154,8 @@ void lease_flags_received(
     struct cluster *cluster, struct cluster_node *sender, unsigned flags, bool is_answer)
 {
     bool objects = (flags & (node_votes(sender) ? NODE_FAIL | NODE_PFAIL : NODE_FAIL)) != 0;
+    if (is_answer)
+        sender->opined = sender->answered;
     if (sender->objects == objects || (!objects && !is_answer))
         return;
     sender->objects = objects;
@@ -198,6 +210,13 @@ static bool lease_counts(const struct cluster *cluster, int64_t answered)
     return answered != 0 && answered >= cluster->lease.doubted;
 }
 
+static bool lease_may_object(const struct cluster *cluster, const struct cluster_node *node)
+{
+    int64_t wait = ELECTION_DELAY * (1 + (int64_t)cluster->myself->replica_count);
+    return node->objects ||
+           (node->opined < cluster->lease.suspected && cluster->now - node->reached < wait);
+}
+
 /* The latest time T for which a majority has answered PINGs that were sent at T or later; 0: there
  * is none, INT64_MAX: this node is a majority. */
 static int64_t lease_find_majority(struct cluster *cluster)
@@ -214,11 +233,12 @@ static int64_t lease_find_majority(struct cluster *cluster)
         int64_t time = node->answered;
         if (!lease_counts(cluster, time))
             continue;
-        if (node->objects)
+        bool objects = lease_may_object(cluster, node);
+        if (objects)
             objections += cluster->now - time < cluster->config.node_timeout;
         else
             friends++;
-        if (node->objects && promise < time)
+        if (objects && promise < time)
             time = promise;
         if (lease_counts(cluster, time))
             times[answers++] = time;
@@ -332,6 +352,8 @@ void lease_check(struct cluster *cluster)
         return;
     lease->lost = held ? 0 : cluster->now;
     lease->majority = 0;
+    if (!held)
+        lease->suspected = cluster->now;
     if (!held && lease->doubted != cluster->now)
         lease_ask(cluster);
     cluster->check_health = true;

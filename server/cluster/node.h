@@ -66,6 +66,8 @@ struct cluster_node {
      * have promised not to stand for election: see lease.c. */
     int64_t answered;
     int64_t confirmed; /* the same for a replica, with or without that promise */
+    int64_t opined;    /* the same for an answer that said whether this node has failed */
+    int64_t reached;   /* when it first answered after lease.suspected */
     /* When its PING was last answered without an objection; 0: see lease.c. */
     int64_t lease_granted;
     int64_t promised; /* when this node, its replica, last promised not to stand for election */

@@ -170,6 +170,7 @@ struct primary {
     int64_t now;
     uint64_t links[PORTS]; /* by bus port */
     int pings[PORTS];      /* that are not answered yet */
+    uint16_t opinion;      /* in the answers of the voter */
 };
 
 /* opinion: the flags that the sender gives the primary in its gossip; 0: it says nothing of it */
@@ -223,13 +224,13 @@ static bool has_lease(struct primary *primary, bool replica_answers, bool voter_
     for (; replica_answers && primary->pings[REPLICA_PORT] > 0; primary->pings[REPLICA_PORT]--)
         send(primary, REPLICA_PORT, MESSAGE_PONG, 0);
     for (; voter_answers && primary->pings[VOTER_PORT] > 0; primary->pings[VOTER_PORT]--)
-        send(primary, VOTER_PORT, MESSAGE_PONG, 0);
+        send(primary, VOTER_PORT, MESSAGE_PONG, primary->opinion);
     return cluster_lease_end(primary->cluster) > primary->now;
 }
 
 static struct primary create_primary(void)
 {
-    struct primary primary = { .now = START };
+    struct primary primary = { .now = START, .opinion = NODE_PRIMARY };
     primary.cluster = lone_node_create(primary_conf, TIMEOUT, primary.now);
     for (int tries = 20; !has_lease(&primary, true, true); tries--)
         cr_assert_gt(tries, 0);
@@ -256,6 +257,20 @@ Test(lease, a_primary_does_not_wait_long_for_a_dead_replica)
         rounds++;
     cr_assert_leq(rounds, 10);
     cr_assert_not(has_lease((primary.now += 10 * TIMEOUT, &primary), true, false));
+    cluster_free(primary.cluster);
+}
+
+/* Redis 8 and Valkey don't say whether they consider the receiver failed. */
+Test(lease, a_primary_waits_for_an_election_if_the_voters_give_no_opinion)
+{
+    struct primary primary = create_primary();
+    primary.opinion = 0;
+    for (int rounds = 0; rounds < 50; rounds++)
+        cr_assert(has_lease(&primary, true, true));
+    int64_t woken = primary.now += 10 * TIMEOUT;
+    while (!has_lease(&primary, true, true))
+        cr_assert_lt(primary.now - woken, 3000);
+    cr_assert_gt(primary.now - woken, 1500);
     cluster_free(primary.cluster);
 }
 
