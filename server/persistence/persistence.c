@@ -257,7 +257,8 @@ static void persistence_keep_newer_dump(void)
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,
             "The append-only file was loaded, but may be outdated: %s is newer and has more keys "
-            "(%llu). %s %s. If keys are missing, use slotctl restore --missing with that file",
+            "(%llu). %s %s. If keys are missing that were not deleted on purpose, use slotctl "
+            "restore --missing with that file",
             path, (unsigned long long)keys,
             is_kept ? "That file was kept as"
                     : "Copy it before the next save; it could not be kept as",
