@@ -346,6 +346,7 @@ void election_vote_received(struct cluster *cluster, struct cluster_node *voter,
     voter->vote_epoch = election->epoch;
     election->votes++;
     voter->objects = false; /* see lease_flags_received */
+    voter->unsure_until = 0;
 }
 
 void election_promise(struct cluster *cluster)

@@ -33,8 +33,9 @@
  * does one that has asked for votes; but after a second without enough of them, it gives up
  * (election_promise). A redis-server promises nothing.
  *
- * Redis 8 and Valkey never gossip about the receiver of a message. So after this node may have been
- * considered failed, an answer without an opinion counts as an objection, for as long as a replica
+ * Redis 8 and Valkey gossip about the receiver of a message only while they flag it PFAIL, so their
+ * silence can mean either FAIL or no objection. After this node may have been considered failed, an
+ * answer without an opinion therefore counts as an objection, but only for as long as a replica
  * would need to begin its election. If the replica begins it later, for example after a failed
  * attempt, this node takes writes until it gets the request for votes or hears of the result.
  *
@@ -94,6 +95,23 @@ bool lease_needs_promise(const struct cluster *cluster, const struct cluster_nod
     return cluster->lease.is_opposed && node->primary == cluster->myself;
 }
 
+/* For each answer, before its gossip is read. A redis-server clears a FAIL flag after two node
+ * timeouts. */
+static void lease_assume_no_opinion(const struct cluster *cluster, struct cluster_node *node)
+{
+    int64_t now = cluster->now, timeout = cluster->config.node_timeout;
+    int64_t election = now + ELECTION_DELAY * (1 + (int64_t)cluster->myself->replica_count);
+    bool was_silent = node->answered < cluster->lease.suspected ||
+                      (!lease_is_held(cluster) && now - node->answered >= timeout);
+    if (node->objects && node->unsure_until == 0)
+        node->unsure_until =
+            node->said_fail && now + 2 * timeout > election ? now + 2 * timeout : election;
+    else if (was_silent && node->unsure_until < election)
+        node->unsure_until = election;
+    if (now >= node->unsure_until)
+        node->objects = false;
+}
+
 void lease_ping_answered(
     struct cluster *cluster, struct cluster_node *node, int64_t sent, bool promises)
 {
@@ -101,8 +119,8 @@ void lease_ping_answered(
         return;
     if (node->primary == cluster->myself)
         node->confirmed = sent;
-    if (node->answered < cluster->lease.suspected)
-        node->reached = cluster->now;
+    if (node_votes(node))
+        lease_assume_no_opinion(cluster, node);
     if ((node->primary != cluster->myself || promises) && sent > node->answered)
         node->answered = sent;
     if (!lease_is_held(cluster))
@@ -154,8 +172,10 @@ void lease_flags_received(
     struct cluster *cluster, struct cluster_node *sender, unsigned flags, bool is_answer)
 {
     bool objects = (flags & (node_votes(sender) ? NODE_FAIL | NODE_PFAIL : NODE_FAIL)) != 0;
-    if (is_answer)
-        sender->opined = sender->answered;
+    if (objects || is_answer) {
+        sender->unsure_until = 0;
+        sender->said_fail = (flags & NODE_FAIL) != 0;
+    }
     if (sender->objects == objects || (!objects && !is_answer))
         return;
     sender->objects = objects;
@@ -210,13 +230,6 @@ static bool lease_counts(const struct cluster *cluster, int64_t answered)
     return answered != 0 && answered >= cluster->lease.doubted;
 }
 
-static bool lease_may_object(const struct cluster *cluster, const struct cluster_node *node)
-{
-    int64_t wait = ELECTION_DELAY * (1 + (int64_t)cluster->myself->replica_count);
-    return node->objects ||
-           (node->opined < cluster->lease.suspected && cluster->now - node->reached < wait);
-}
-
 /* The latest time T for which a majority has answered PINGs that were sent at T or later; 0: there
  * is none, INT64_MAX: this node is a majority. */
 static int64_t lease_find_majority(struct cluster *cluster)
@@ -233,7 +246,7 @@ static int64_t lease_find_majority(struct cluster *cluster)
         int64_t time = node->answered;
         if (!lease_counts(cluster, time))
             continue;
-        bool objects = lease_may_object(cluster, node);
+        bool objects = node->objects || cluster->now < node->unsure_until;
         if (objects)
             objections += cluster->now - time < cluster->config.node_timeout;
         else

@@ -65,13 +65,13 @@ struct cluster_node {
     /* When the latest PING was sent that it has answered; 0: none. A replica of this node must also
      * have promised not to stand for election: see lease.c. */
     int64_t answered;
-    int64_t confirmed; /* the same for a replica, with or without that promise */
-    int64_t opined;    /* the same for an answer that said whether this node has failed */
-    int64_t reached;   /* when it first answered after lease.suspected */
+    int64_t confirmed;    /* the same for a replica, with or without that promise */
+    int64_t unsure_until; /* its answers without an opinion count as objections until then */
     /* When its PING was last answered without an objection; 0: see lease.c. */
     int64_t lease_granted;
     int64_t promised; /* when this node, its replica, last promised not to stand for election */
     bool objects;     /* it last reported the local node as failing */
+    bool said_fail;   /* with FAIL, and not only PFAIL */
     bool is_down;     /* its last PING or PONG reported that it takes no writes */
     bool was_down;    /* since it was flagged FAIL it has said that it takes no writes */
     uint64_t orphaned_offset; /* this node's replication offset at orphaned_time */

@@ -274,6 +274,29 @@ Test(lease, a_primary_waits_for_an_election_if_the_voters_give_no_opinion)
     cluster_free(primary.cluster);
 }
 
+Test(lease, an_objection_that_is_not_repeated_ends)
+{
+    struct primary primary = create_primary();
+    primary.opinion = 0;
+    send(&primary, VOTER_PORT, MESSAGE_PING, NODE_PRIMARY | NODE_PFAIL);
+    for (int rounds = 0; rounds < 50; rounds++)
+        has_lease(&primary, true, true);
+    cr_assert(has_lease(&primary, true, true));
+    cluster_free(primary.cluster);
+}
+
+Test(lease, a_second_pause_begins_the_wait_for_an_election_again)
+{
+    struct primary primary = create_primary();
+    primary.opinion = 0;
+    for (int pauses = 0; pauses < 2; pauses++) {
+        primary.now += 10 * TIMEOUT;
+        for (int rounds = 0; rounds < 10; rounds++)
+            cr_assert_not(has_lease(&primary, true, true));
+    }
+    cluster_free(primary.cluster);
+}
+
 /* The replica may have heard of the decision of a majority before this node does. */
 Test(lease, a_primary_takes_no_writes_when_its_replica_says_that_it_has_failed)
 {
