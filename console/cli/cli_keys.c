@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include "common/rdb.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_route.h"
 #include "console/client/client.h"
@@ -52,6 +53,19 @@ void cli_key_list_add(struct cli_key_list *list, struct bytes name)
     }
     list->count++;
     buffer_free(&shown);
+}
+
+void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *more)
+{
+    size_t len = strlen(list->names);
+    if (more->count > 0 && len + strlen(more->names) + 12 < sizeof list->names)
+        text_print(
+            list->names + len, sizeof list->names - len, "%s%s", len > 0 ? ", " : "", more->names);
+    else if (len == 0)
+        memcpy(list->names, more->names, sizeof list->names);
+    else if (more->count > 0 && list->names[len - 1] != '.')
+        snprintf(list->names + len, sizeof list->names - len, ", ...");
+    list->count += more->count;
 }
 
 void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace)
@@ -303,7 +317,7 @@ bool cli_keys_finish(struct cli_keys *keys)
     return keys->failure[0] == '\0';
 }
 
-/* --- replicas that take over --- */
+/* --- primaries that restart or are replaced --- */
 
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name)
 {
@@ -317,20 +331,64 @@ bool cli_keys_look(struct cli_keys *keys)
     return keys->failure[0] == '\0';
 }
 
-static void cli_keys_note_owners(const struct cli_keys *keys, struct node_id *owners)
+json_t *cli_keys_list_primaries(const struct model *model)
+{
+    json_t *primaries = json_object();
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->slot_count > 0 && !model_node_is_lost(node))
+            json_object_set_new(primaries, node->id.text, json_string(node->run_id));
+    }
+    return primaries;
+}
+
+bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *node)
+{
+    const char *run_id = json_string_value(json_object_get(primaries, node->id.text));
+    return run_id != NULL && strcmp(run_id, node->run_id) != 0;
+}
+
+/* Who had the slots when their keys were written. */
+struct cli_keys_owners {
+    struct node_id ids[SLOT_COUNT];
+    json_t *primaries; /* owned; see cli_keys_list_primaries */
+};
+
+static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_owners *owners)
 {
     const struct model *model = keys->cli->model;
+    json_decref(owners->primaries);
+    owners->primaries = cli_keys_list_primaries(model);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int owner = model->slots[slot].owner;
-        owners[slot] = owner != MODEL_NOBODY ? model->nodes[owner]->id : (struct node_id){ "" };
+        owners->ids[slot] =
+            owner != MODEL_NOBODY ? model->nodes[owner]->id : (struct node_id){ "" };
     }
 }
 
-/* Finds the slots whose owner has failed or become a replica since it was noted, or will when it
- * hears that another node of its shard has taken over. False: there are none. A migrated slot
- * doesn't count, because its keys moved with it. */
+/* A primary that has failed after its last key had arrived has made no write fail. */
+static bool cli_keys_check_primaries(
+    struct cli_keys *keys, const struct model *model, const json_t *primaries)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct error failure;
+        if (node->slot_count > 0 && model_node_is_lost(node) &&
+            json_object_get(primaries, node->id.text) != NULL) {
+            error_set(&failure, "%s in this cluster doesn't answer, and may have lost keys",
+                finding_node_name(model, i).text);
+            cli_keys_keep_failure(keys, failure.text);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Finds the slots whose owner has restarted, failed or become a replica since it was noted, or will
+ * when it hears that another node of its shard has taken over. False: there are none, or
+ * keys->failure is set. A migrated slot doesn't count, because its keys moved with it. */
 static bool cli_keys_find_failovers(
-    struct cli_keys *keys, const struct node_id *owners, struct slot_set *slots)
+    struct cli_keys *keys, const struct cli_keys_owners *owners, struct slot_set *slots)
 {
     const struct model *model = cli_model(keys->cli);
     *slots = (struct slot_set){ { 0 } };
@@ -338,12 +396,18 @@ static bool cli_keys_find_failovers(
         cli_keys_keep_failure(keys, keys->cli->error);
         return false;
     }
+    if (!cli_keys_check_primaries(keys, model, owners->primaries))
+        return false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        int now = model->slots[slot].owner, before = model_find_id(model, &owners[slot]);
-        if (now != before && now != MODEL_NOBODY &&
-            (before == MODEL_NOBODY || model->nodes[before]->replica ||
-                model_node_is_lost(model->nodes[before]) ||
-                model->nodes[before]->shard == model->nodes[now]->shard))
+        int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
+        if (now == MODEL_NOBODY)
+            continue;
+        if (before == MODEL_NOBODY ||
+            cli_keys_has_restarted(owners->primaries, model->nodes[before]) ||
+            cli_keys_has_restarted(owners->primaries, model->nodes[now]) ||
+            (now != before &&
+                (model->nodes[before]->replica || model_node_is_lost(model->nodes[before]) ||
+                    model->nodes[before]->shard == model->nodes[now]->shard)))
             slot_set_add(slots, slot);
     }
     return !slot_set_is_empty(slots);
@@ -363,14 +427,15 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
     if (again.written > 0)
-        cli_print(keys->cli, "a replica took over in the meantime: %s key%s written again\n",
+        cli_print(keys->cli,
+            "a primary was restarted or replaced in the meantime: %s key%s written again\n",
             format_count(&count, again.written), again.written == 1 ? "" : "s");
 }
 
 bool cli_keys_write_all(
     struct cli_keys *keys, void (*write)(void *context, struct cli_keys *keys), void *context)
 {
-    struct node_id *owners = memory_alloc(SLOT_COUNT * sizeof *owners);
+    struct cli_keys_owners *owners = memory_alloc_zeroed(1, sizeof *owners);
     struct slot_set slots;
     struct cli_interrupt interrupt;
     cli_interrupt_catch(&interrupt, keys->cli);
@@ -388,6 +453,7 @@ bool cli_keys_write_all(
     keys->cli->operating = false;
     keys->interrupt = NULL;
     cli_interrupt_release(&interrupt);
+    json_decref(owners->primaries);
     free(owners);
     return keys->failure[0] == '\0';
 }

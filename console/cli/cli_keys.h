@@ -15,6 +15,7 @@ struct cli_key_list {
     char names[200]; /* "a", "b", "c", ... */
 };
 void cli_key_list_add(struct cli_key_list *list, struct bytes name);
+void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *more);
 
 struct cli_keys {
     struct cli *cli;
@@ -55,15 +56,20 @@ int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys);
 bool cli_keys_finish(struct cli_keys *keys);
 
 /* Calls `write`, which must write every key for which cli_keys_wants is true, and call
- * cli_keys_look periodically. Then waits for all replies. A replica that takes over in the meantime
- * may lack the last keys, so `write` is then called again for the affected slots. Returns false and
- * sets keys->failure if not all keys were written. */
+ * cli_keys_look periodically. Then waits for all replies. A primary that restarts in the meantime,
+ * or a replica that takes over, may lack keys, so `write` is then called again for the affected slots.
+ * Returns false and sets keys->failure if not all keys were written. */
 bool cli_keys_write_all(
     struct cli_keys *keys, void (*write)(void *context, struct cli_keys *keys), void *context);
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name);
 /* Checks for replies and for Ctrl-C without blocking. Returns false and sets keys->failure if no
  * more keys can be written. */
 bool cli_keys_look(struct cli_keys *keys);
+
+/* The primaries that answer, as {"NODE ID": "RUN ID"}. The caller owns the object. */
+json_t *cli_keys_list_primaries(const struct model *model);
+/* Whether the node is in such a list, and has restarted since. */
+bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *node);
 
 /* Records for `slotctl resume` that keys are being written to this cluster, and the command that
  * continues the work; see operation_about_command. */

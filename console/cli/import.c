@@ -226,7 +226,10 @@ static int import_copy_all(void *context)
             import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,
-        import->replace ? ", but without --replace, so that newer values aren't overwritten" : "");
+        import->replace ? ", but without --replace, so that newer values aren't overwritten. If a "
+                          "primary of this cluster has failed, it may have its old values again: "
+                          "only --replace overwrites those"
+                        : "");
 }
 
 /* The command for `slotctl resume`, without the password that the source may need, and without
@@ -344,7 +347,8 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field import_fields[] = {
     { "copied", "number of keys copied" },
     { "existing", "keys that already existed and were not copied" },
-    { "refused", "keys that this cluster rejected" },
+    { "refused",
+        "keys that this cluster rejected; with --follow, a key counts again when it has changed" },
     { "stale", "true if the source is a replica that isn't connected to its primary" },
     { "functions", "function libraries" },
     { "changes", "with --follow: how many times a changed key was copied again, or deleted" },
@@ -366,7 +370,9 @@ const struct cli_command import_command = {
         "--follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless a password was given on the command "
-        "line, and never overwrites a key. Functions are copied too, unless --match is given.\n"
+        "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
+        "that clients of the source can't reach are left out, so repair what slotctl check reports "
+        "there first.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "
         "standard input, or SIGUSR1). The import finishes when it has copied everything and the "

@@ -252,8 +252,7 @@ static const char *follow_find_loss(struct import_follow *follow, const struct m
     return NULL;
 }
 
-/* last: nothing is written afterwards, so no failed write would reveal a node that is down. */
-static void follow_check_cluster(struct import_follow *follow, bool last)
+static void follow_check_cluster(struct import_follow *follow)
 {
     struct import *import = follow->import;
     const struct model *model = cli_model(import->cli);
@@ -262,9 +261,7 @@ static void follow_check_cluster(struct import_follow *follow, bool last)
         import_keep_failure(import, import->cli->error);
     for (size_t i = 0; model != NULL && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        const char *loss = node->slot_count > 0 && last && model_node_is_lost(node)
-                               ? "doesn't answer, and may have lost keys"
-                               : follow_find_loss(follow, node);
+        const char *loss = follow_find_loss(follow, node);
         char where[ADDRESS_TEXT_MAX];
         struct error error;
         if (loss == NULL)
@@ -280,6 +277,7 @@ static void follow_check_cluster(struct import_follow *follow, bool last)
 static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *keys)
 {
     struct import *import = follow->import;
+    follow_check_cluster(follow);
     if (slot_set_overlaps(keys->only, &follow->deleted))
         import_keep_failure(import, "a replica has taken over in this cluster, and may still "
                                     "have keys that were deleted");
@@ -346,7 +344,7 @@ static void follow_copy_until_finished(struct import_follow *follow)
         }
         follow_copy_changes(follow);
         if (!follow_has_failed(follow) && begun - follow->checked >= CHECK_EVERY_MS)
-            follow_check_cluster(follow, false);
+            follow_check_cluster(follow);
         if (follow_has_failed(follow) ||
             (quiet != 0 && follow->written.count == 0 && begun - quiet >= QUIET_MS))
             return;
@@ -396,11 +394,10 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     if (!cli_keys_write_all(&keys, follow_write, follow))
         import_keep_failure(follow->import, keys.failure);
     if (!follow_has_failed(follow))
-        follow_check_cluster(follow, true);
-    if (total->refused.count == 0) {
-        total->refused = keys.refused;
+        follow_check_cluster(follow);
+    if (total->refused.count == 0)
         memcpy(total->refusal, keys.refusal, sizeof total->refusal);
-    }
+    cli_key_list_merge(&total->refused, &keys.refused);
     cli_progress_end(cli);
     cli_set(cli, "changes", json_integer(keys.written));
     cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));
@@ -416,7 +413,7 @@ struct import_follow *import_follow_start(struct import *import)
     follow->signal =
         evsignal_new(client_base(import->cli->client), SIGUSR1, follow_on_signal, follow);
     event_add(follow->signal, NULL);
-    follow_check_cluster(follow, false);
+    follow_check_cluster(follow);
     follow->sources = memory_alloc_zeroed(import->source_count, sizeof *follow->sources);
     while (follow->source_count < import->source_count && !follow_has_failed(follow)) {
         struct follow_source *source = &follow->sources[follow->source_count];

@@ -262,6 +262,11 @@ static int restore_report(
         operation_file_undone(cli->file);
     if (!kept)
         return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
+    if (restore->unsure.text[0] != '\0')
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s\nto overwrite all keys again, including those that clients have changed since, "
+            "repeat the restore with --replace",
+            restore->unsure.text);
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
     if (restore->too_large.count > 0)
@@ -347,6 +352,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     else
         code = restore_do(restore);
     cli_functions_free(&restore->functions);
+    json_decref(restore->primaries);
     buffer_free(&restore->damage);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);

@@ -43,6 +43,8 @@ struct restore {
     int64_t written, begun;
     int64_t begun_at;             /* milliseconds since 1970 */
     struct cli_key_list doubtful; /* that were not overwritten, because they have been used since */
+    json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
+    struct error unsure; /* why what it wrote may be lost; empty: there is no reason */
 };
 
 /* Reads all files completely, and changes nothing. Returns false and sets there.failure if it is

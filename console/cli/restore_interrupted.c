@@ -64,6 +64,31 @@ static bool restore_is_entry(
            (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
 }
 
+/* Notes a primary that may have lost what the interrupted restore has written to it. */
+static void restore_find_unsure_primary(struct restore *restore, json_t *primaries)
+{
+    const struct model *model = restore->cli->model;
+    json_decref(restore->primaries);
+    restore->primaries = json_incref(primaries);
+    for (void *at = json_object_iter(primaries); at != NULL;
+         at = json_object_iter_next(primaries, at)) {
+        struct node_id id;
+        int node = node_id_parse(bytes_of(json_object_iter_key(at)), &id)
+                       ? model_find_id(model, &id)
+                       : MODEL_NOBODY;
+        if (node == MODEL_NOBODY || model->nodes[node]->replica ||
+            model_node_is_lost(model->nodes[node]) ||
+            cli_keys_has_restarted(primaries, model->nodes[node]))
+            error_set(&restore->unsure,
+                "%s has been restarted or replaced since the interrupted restore began, so keys "
+                "that were restored there may have their old values again",
+                node != MODEL_NOBODY ? finding_node_name(model, node).text : "a primary");
+    }
+    if (restore->unsure.text[0] != '\0')
+        cli_print(restore->cli, "warning: %s. Only a restore that starts over overwrites them\n",
+            restore->unsure.text);
+}
+
 int restore_continue(struct restore *restore)
 {
     struct cli *cli = restore->cli;
@@ -95,6 +120,7 @@ int restore_continue(struct restore *restore)
                 "changed them since the interruption. To keep their current values, run \"slotctl "
                 "resume %u --forget\", and restore with --missing instead of --replace\n",
                 restore_missing_rule, entries.items[i].number, entries.items[i].number);
+            restore_find_unsure_primary(restore, json_object_get(note, "primaries"));
         }
     }
     operation_file_free_all(&entries);
@@ -104,9 +130,12 @@ int restore_continue(struct restore *restore)
 
 static void restore_note(struct restore *restore, int64_t written, int64_t begun, int64_t time)
 {
+    if (restore->primaries == NULL)
+        restore->primaries = cli_keys_list_primaries(restore->cli->model);
     operation_file_note(restore->cli->file,
-        json_pack("{s:I,s:I,s:I,s:I}", "files", (json_int_t)restore->checksum, "written",
-            (json_int_t)written, "begun", (json_int_t)begun, "time", (json_int_t)time));
+        json_pack("{s:O,s:I,s:I,s:I,s:I}", "primaries", restore->primaries, "files",
+            (json_int_t)restore->checksum, "written", (json_int_t)written, "begun",
+            (json_int_t)begun, "time", (json_int_t)time));
 }
 
 void restore_note_progress(struct restore *restore, struct cli_keys *keys)

@@ -405,6 +405,46 @@ Test(console_backup, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
     cr_expect_eq(node_integer(node, "DBSIZE"), MANY_KEYS);
 }
 
+Test(console_backup, resumed_restore_fails_if_a_primary_may_have_its_old_values_again)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), folder("b"));
+    set_many(node, "saved");
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), folder("b")), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "OK", "FLUSHDB");
+    kill_after_some_keys(node, restore);
+    node_kill(node);
+    node_restart(node);
+    cr_assert_eq(slotctl("-p %d wait ok", node_port(node)), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may have their old values again"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "saved"), MANY_KEYS);
+}
+
+Test(console_backup, import_notices_a_primary_that_has_failed_after_its_last_key)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    int status;
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, first));
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, second));
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("output"),
+        scratch_printf("-p %d --yes import %s", node_port(second), node_address(source)));
+    wait_until(30000,
+        node_integer(first, "DBSIZE") == 1 && node_info_number(second, "blocked_clients") > 0);
+    node_kill(first);
+    node_restart(first);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    cr_expect(
+        status != 0 || node_integer(first, "DBSIZE") == 1, "%s", file_read(folder("output"), NULL));
+}
+
 /* It isn't known which keys it has written, so all existing keys are kept. */
 static void resumed_import_leaves_newer_writes(void)
 {

@@ -229,6 +229,19 @@ Test(console_follow, fails_when_the_cluster_has_lost_copied_keys)
     expect_end(1, "Don't switch over");
 }
 
+Test(console_follow, keys_refused_before_and_while_following_are_all_reported)
+{
+    struct node *source = node_start("%s", quick_sync);
+    setenv("SERVER", "redis-server", 1); /* which has no hash field expiration */
+    start_single_target();
+    node_expect(source, "1", "HSETEX first EX 100000 FIELDS 1 field value");
+    start_import(source, "");
+    wait_until_following();
+    node_expect(source, "1", "HSETEX later EX 100000 FIELDS 1 field value");
+    kill(import, SIGUSR1);
+    expect_end(1, "2 keys refused: first, later");
+}
+
 Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
 {
     struct node *source = node_start("%s", quick_sync);
