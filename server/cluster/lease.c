@@ -95,6 +95,13 @@ bool lease_needs_promise(const struct cluster *cluster, const struct cluster_nod
     return cluster->lease.is_opposed && node->primary == cluster->myself;
 }
 
+/* A primary that has just got its first slot may have no lease yet, although all is well. */
+static bool lease_may_have_failed(const struct cluster *cluster)
+{
+    return !lease_is_held(cluster) &&
+           cluster->now - cluster->lease.slotless >= cluster->config.node_timeout;
+}
+
 /* For each answer, before its gossip is read. A redis-server clears a FAIL flag after two node
  * timeouts. */
 static void lease_assume_no_opinion(const struct cluster *cluster, struct cluster_node *node)
@@ -102,7 +109,7 @@ static void lease_assume_no_opinion(const struct cluster *cluster, struct cluste
     int64_t now = cluster->now, timeout = cluster->config.node_timeout;
     int64_t election = now + ELECTION_DELAY * (1 + (int64_t)cluster->myself->replica_count);
     bool was_silent = node->answered < cluster->lease.suspected ||
-                      (!lease_is_held(cluster) && now - node->answered >= timeout);
+                      (lease_may_have_failed(cluster) && now - node->answered >= timeout);
     if (node->objects && node->unsure_until == 0)
         node->unsure_until =
             node->said_fail && now + 2 * timeout > election ? now + 2 * timeout : election;
@@ -355,6 +362,7 @@ void lease_check(struct cluster *cluster)
 {
     struct lease *lease = &cluster->lease;
     if (!node_votes(cluster->myself)) {
+        lease->slotless = cluster->now;
         lease->lost = 0;
         return;
     }
@@ -365,7 +373,7 @@ void lease_check(struct cluster *cluster)
         return;
     lease->lost = held ? 0 : cluster->now;
     lease->majority = 0;
-    if (!held)
+    if (lease_may_have_failed(cluster))
         lease->suspected = cluster->now;
     if (!held && lease->doubted != cluster->now)
         lease_ask(cluster);

@@ -14,6 +14,7 @@ struct lease {
     int64_t end;            /* INT64_MAX: no other node votes, so none has to be asked */
     int64_t doubted;        /* answers to PINGs that were sent before this time do not count */
     int64_t suspected;      /* when other nodes last had a reason to consider this one failed */
+    int64_t slotless;       /* when this node last had no slots; 0: not since its start */
     int64_t elected_until;  /* it lasts at least until then, because of an election */
     int64_t lost;           /* when the lease was lost; 0: it is held */
     int64_t majority;       /* when a majority began to answer; 0: none does */

@@ -274,6 +274,15 @@ Test(lease, a_primary_waits_for_an_election_if_the_voters_give_no_opinion)
     cluster_free(primary.cluster);
 }
 
+Test(lease, a_primary_that_has_just_got_its_first_slot_waits_for_no_election)
+{
+    struct primary primary = create_primary();
+    primary.opinion = 0;
+    primary.cluster->lease.slotless = primary.now += 10 * TIMEOUT;
+    cr_assert(has_lease(&primary, true, true));
+    cluster_free(primary.cluster);
+}
+
 Test(lease, an_objection_that_is_not_repeated_ends)
 {
     struct primary primary = create_primary();
