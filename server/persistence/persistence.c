@@ -250,16 +250,16 @@ static void persistence_keep_newer_dump(void)
     char *path = config_text(CONFIG_DBFILENAME), name[PERSISTENCE_NAME_MAX];
     struct stat status;
     struct error ignored;
-    uint64_t keys;
+    uint64_t keys = 0;
     if (stat(path, &status) == 0 && clock_ms_of(status.st_mtim) > data_set_current_ms() &&
-        data_set_check_rdb(path, &keys, &ignored) && keys > data_set_count_keys()) {
+        (!data_set_check_rdb(path, &keys, &ignored) || keys > data_set_count_keys())) {
         persistence_name_copy(name, clock_ms_of(status.st_mtim));
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s is newer and has more keys "
-            "(%llu). %s %s. If keys are missing that were not deleted on purpose, use slotctl "
+            "The append-only file was loaded, but may be outdated: %s is newer, and %s. "
+            "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
             "restore --missing with that file",
-            path, (unsigned long long)keys,
+            path, keys > data_set_count_keys() ? "has more keys" : "slotd can't read it",
             is_kept ? "That file was kept as"
                     : "Copy it before the next save; it could not be kept as",
             name);
