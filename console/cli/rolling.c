@@ -368,7 +368,8 @@ static void rolling_name_rest(const struct rolling *rolling)
     buffer_printf(&error, "%s\n", rolling->cli->error);
     if (rolling->syncs && index != MODEL_NOBODY && model->nodes[index]->replica)
         buffer_printf(&error,
-            "%s may lack writes, so don't let it take over before it has had a full sync\n",
+            "%s may lack writes, so don't fail over to it before it has had a full sync, unless "
+            "slotctl check advises that because its primary has failed\n",
             node->name);
     buffer_append_text(&error, "to continue with the remaining nodes: ");
     rolling_write_rest(rolling, false, &error);
