@@ -336,7 +336,7 @@ json_t *cli_keys_list_primaries(const struct model *model)
     json_t *primaries = json_object();
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (node->slot_count > 0 && !model_node_is_lost(node))
+        if (!node->replica && !model_node_is_lost(node))
             json_object_set_new(primaries, node->id.text, json_string(node->run_id));
     }
     return primaries;
@@ -386,7 +386,8 @@ static bool cli_keys_check_primaries(
 
 /* Finds the slots whose owner has restarted, failed or become a replica since it was noted, or will
  * when it hears that another node of its shard has taken over. False: there are none, or
- * keys->failure is set. A migrated slot doesn't count, because its keys moved with it. */
+ * keys->failure is set. A migrated slot counts only if its new owner has restarted, or is new so
+ * that this isn't known. */
 static bool cli_keys_find_failovers(
     struct cli_keys *keys, const struct cli_keys_owners *owners, struct slot_set *slots)
 {
@@ -405,6 +406,8 @@ static bool cli_keys_find_failovers(
         if (before == MODEL_NOBODY ||
             cli_keys_has_restarted(owners->primaries, model->nodes[before]) ||
             cli_keys_has_restarted(owners->primaries, model->nodes[now]) ||
+            (now != before && !keys->watches_new_nodes &&
+                json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL) ||
             (now != before &&
                 (model->nodes[before]->replica || model_node_is_lost(model->nodes[before]) ||
                     model->nodes[before]->shard == model->nodes[now]->shard)))
@@ -426,9 +429,12 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     write(context, &again);
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
+    if (keys->refused.count == 0)
+        memcpy(keys->refusal, again.refusal, sizeof keys->refusal);
+    cli_key_list_merge(&keys->refused, &again.refused);
     if (again.written > 0)
         cli_print(keys->cli,
-            "a primary was restarted or replaced in the meantime: %s key%s written again\n",
+            "a primary was restarted, replaced or added in the meantime: %s key%s written again\n",
             format_count(&count, again.written), again.written == 1 ? "" : "s");
 }
 

@@ -115,10 +115,18 @@ static void import_copy_source(struct import *import)
     } while (strcmp(cursor, "0") != 0 && import->failure[0] == '\0' && !import->outdated);
 }
 
+static bool import_load_functions(struct import *import, bool replace, struct cli_keys *keys)
+{
+    return cli_functions_load(
+        import->cli, &import->functions, replace, keys, import->follow ? NULL : &import->refusal);
+}
+
 void import_copy_sources(void *context, struct cli_keys *keys)
 {
     struct import *import = context;
     import->written = keys;
+    if (keys->only != NULL && !import_load_functions(import, keys->replace, keys))
+        return;
     for (size_t i = 0; i < import->source_count; i++) {
         for (size_t j = 0; j < import->databases.count; j++) {
             import->from = import->databases.items[j];
@@ -186,12 +194,11 @@ static int import_copy_all(void *context)
     struct cli *cli = import->cli;
     struct format size, count;
     struct cli_keys total;
-    struct error evictions, refusal = { "" };
+    struct error evictions;
     cli_keys_init(&total, cli, import->replace);
     cli_room_begin(&import->room);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
-    if (import->failure[0] == '\0' && cli_functions_load(cli, &import->functions, import->replace,
-                                          &total, import->follow ? NULL : &refusal))
+    if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))
         import_copy_attempts(import, &total);
     else
         import_keep_failure(import, total.failure);
@@ -216,9 +223,9 @@ static int import_copy_all(void *context)
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
     if (import->failure[0] == '\0')
-        return refusal.text[0] == '\0' && cli_replicas_check(cli, &refusal)
+        return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
                    ? CLI_DONE
-                   : cli_fail(cli, CLI_PROBLEM, "%s", refusal.text);
+                   : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
             "%s\nDon't switch over: the cluster may be missing writes. To start again, repeat the "

@@ -194,9 +194,8 @@ static bool restore_open_next(struct restore *restore, struct restore_inputs *in
     return inputs->files[place] != NULL;
 }
 
-static void restore_write_keys(void *context, struct cli_keys *keys)
+static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
 {
-    struct restore *restore = context;
     struct restore_inputs *inputs = memory_alloc_zeroed(1, sizeof *inputs);
     uint64_t done = 0, looked = 0;
     bool more = true;
@@ -232,9 +231,9 @@ static void restore_write_keys(void *context, struct cli_keys *keys)
 
 /* --- the result --- */
 
-static int restore_report(
-    struct restore *restore, const struct cli_keys *keys, const struct error *refusal)
+static int restore_report(struct restore *restore, const struct cli_keys *keys)
 {
+    struct error *refusal = &restore->refusal;
     struct cli *cli = restore->cli;
     struct format count, bytes;
     struct error evictions, skipped;
@@ -283,19 +282,26 @@ static int restore_report(
                                              : cli_fail(cli, CLI_PROBLEM, "%s", skipped.text);
 }
 
+/* Functions come first: an application may call them as soon as it finds its keys. */
+static void restore_write_data(void *context, struct cli_keys *keys)
+{
+    struct restore *restore = context;
+    bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
+    if (cli_functions_load(restore->cli, &restore->functions, replaces, keys, &restore->refusal))
+        restore_write_keys(restore, keys);
+}
+
 static int restore_write(void *context)
 {
     struct restore *restore = context;
     struct cli_keys keys;
-    struct error refusal = { "" };
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);
-    bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
-    /* Functions come first: an application may call them as soon as it finds its keys. */
-    if (cli_functions_load(restore->cli, &restore->functions, replaces, &keys, &refusal))
-        cli_keys_write_all(&keys, restore_write_keys, restore);
-    return restore_report(restore, &keys, &refusal);
+    cli_keys_write_all(&keys, restore_write_data, restore);
+    if (restore->begun > 0)
+        restore_find_unsure_primary(restore);
+    return restore_report(restore, &keys);
 }
 
 static int restore_do(struct restore *restore)

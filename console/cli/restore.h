@@ -32,6 +32,7 @@ struct restore {
     int64_t duplicates;            /* keys that are in several files */
     struct cli_keys there;         /* keys that the cluster already has */
     struct cli_functions functions;
+    struct error refusal; /* of some of them; empty: none */
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
     bool has_aof;         /* one of those is an append-only file, or a part of one */
@@ -74,6 +75,8 @@ json_t *restore_about(const struct restore *restore);
 /* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
  * if that restore can't be continued. */
 int restore_continue(struct restore *restore);
+/* Sets `unsure` if a primary may have lost what an interrupted restore has written to it. */
+void restore_find_unsure_primary(struct restore *restore);
 /* To be called before each key that is read. */
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
 /* Whether the key should be overwritten if it exists: not if the interrupted restore has written

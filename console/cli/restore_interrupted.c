@@ -64,12 +64,10 @@ static bool restore_is_entry(
            (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
 }
 
-/* Notes a primary that may have lost what the interrupted restore has written to it. */
-static void restore_find_unsure_primary(struct restore *restore, json_t *primaries)
+void restore_find_unsure_primary(struct restore *restore)
 {
     const struct model *model = restore->cli->model;
-    json_decref(restore->primaries);
-    restore->primaries = json_incref(primaries);
+    json_t *primaries = restore->primaries;
     for (void *at = json_object_iter(primaries); at != NULL;
          at = json_object_iter_next(primaries, at)) {
         struct node_id id;
@@ -84,9 +82,6 @@ static void restore_find_unsure_primary(struct restore *restore, json_t *primari
                 "that were restored there may have their old values again",
                 node != MODEL_NOBODY ? finding_node_name(model, node).text : "a primary");
     }
-    if (restore->unsure.text[0] != '\0')
-        cli_print(restore->cli, "warning: %s. Only a restore that starts over overwrites them\n",
-            restore->unsure.text);
 }
 
 int restore_continue(struct restore *restore)
@@ -120,7 +115,13 @@ int restore_continue(struct restore *restore)
                 "changed them since the interruption. To keep their current values, run \"slotctl "
                 "resume %u --forget\", and restore with --missing instead of --replace\n",
                 restore_missing_rule, entries.items[i].number, entries.items[i].number);
-            restore_find_unsure_primary(restore, json_object_get(note, "primaries"));
+            json_decref(restore->primaries);
+            restore->primaries = json_incref(json_object_get(note, "primaries"));
+            restore_find_unsure_primary(restore);
+            if (restore->unsure.text[0] != '\0')
+                cli_print(restore->cli,
+                    "warning: %s. Only a restore that starts over overwrites them\n",
+                    restore->unsure.text);
         }
     }
     operation_file_free_all(&entries);

@@ -445,6 +445,22 @@ Test(console_backup, import_notices_a_primary_that_has_failed_after_its_last_key
         status != 0 || node_integer(first, "DBSIZE") == 1, "%s", file_read(folder("output"), NULL));
 }
 
+Test(console_backup, import_loads_functions_again_after_a_restart)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    load_version(source, 1);
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("output"),
+        scratch_printf("-p %d --yes import %s", node_port(second), node_address(source)));
+    wait_until(30000, strcmp(node_text(first, "FCALL version 0"), "1") == 0);
+    node_kill(first);
+    node_restart(first);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, NULL, 0);
+    node_expect(first, "1", "FCALL version 0");
+}
+
 /* It isn't known which keys it has written, so all existing keys are kept. */
 static void resumed_import_leaves_newer_writes(void)
 {
