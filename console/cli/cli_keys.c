@@ -386,8 +386,7 @@ static bool cli_keys_check_primaries(
 
 /* Finds the slots whose owner has restarted, failed or become a replica since it was noted, or will
  * when it hears that another node of its shard has taken over. False: there are none, or
- * keys->failure is set. A migrated slot counts only if its new owner has restarted, or is new so
- * that this isn't known. */
+ * keys->failure is set. A migrated slot counts only if its new owner has restarted. */
 static bool cli_keys_find_failovers(
     struct cli_keys *keys, const struct cli_keys_owners *owners, struct slot_set *slots)
 {
@@ -399,6 +398,7 @@ static bool cli_keys_find_failovers(
     }
     if (!cli_keys_check_primaries(keys, model, owners->primaries))
         return false;
+    int added = MODEL_NOBODY;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
         if (now == MODEL_NOBODY)
@@ -406,13 +406,19 @@ static bool cli_keys_find_failovers(
         if (before == MODEL_NOBODY ||
             cli_keys_has_restarted(owners->primaries, model->nodes[before]) ||
             cli_keys_has_restarted(owners->primaries, model->nodes[now]) ||
-            (now != before && !keys->watches_new_nodes &&
-                json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL) ||
             (now != before &&
                 (model->nodes[before]->replica || model_node_is_lost(model->nodes[before]) ||
                     model->nodes[before]->shard == model->nodes[now]->shard)))
             slot_set_add(slots, slot);
+        else if (json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL &&
+                 now != before)
+            added = now;
     }
+    if (added != MODEL_NOBODY)
+        cli_print(keys->cli,
+            "warning: %s was added in the meantime, so slotctl can't tell whether it has lost keys "
+            "in a restart. If it was restarted, run this command again\n",
+            finding_node_name(model, added).text);
     return !slot_set_is_empty(slots);
 }
 
@@ -434,7 +440,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     cli_key_list_merge(&keys->refused, &again.refused);
     if (again.written > 0)
         cli_print(keys->cli,
-            "a primary was restarted, replaced or added in the meantime: %s key%s written again\n",
+            "a primary was restarted or replaced in the meantime: %s key%s written again\n",
             format_count(&count, again.written), again.written == 1 ? "" : "s");
 }
 

@@ -20,7 +20,6 @@ void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *mo
 struct cli_keys {
     struct cli *cli;
     bool replace;                    /* overwrite existing keys; may change */
-    bool watches_new_nodes;          /* the caller notices if a primary that was added restarts */
     int64_t written, bytes;          /* bytes of their values */
     struct cli_key_list existing;    /* that exist and were not overwritten */
     struct cli_key_list refused;     /* whose values a node doesn't accept */

@@ -190,11 +190,13 @@ bool cli_room_report(struct cli_room *room, struct error *why)
     for (size_t i = 0; i < cli->model->node_count; i++) {
         const struct model_node *now = cli->model->nodes[i];
         const struct cli_room_node *node = cli_room_find(room, &now->id);
-        if (node == NULL || node->evicted < 0 || now->figures.evicted <= node->evicted)
+        int64_t before = node != NULL ? node->evicted : 0; /* otherwise it has been added since */
+        if (before < 0 || now->figures.evicted <= before)
             continue;
-        total += now->figures.evicted - node->evicted;
-        cli_print(cli, "%s reached its maxmemory and evicted %s\n", node->name,
-            format_keys(&keys, now->figures.evicted - node->evicted));
+        total += now->figures.evicted - before;
+        cli_print(cli, "%s reached its maxmemory and evicted %s\n",
+            finding_node_name(cli->model, (int)i).text,
+            format_keys(&keys, now->figures.evicted - before));
     }
     cli_set(cli, "evicted", json_integer(total));
     return total == 0 ||

@@ -391,7 +391,6 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     follow->refused_before = total->refused.count;
     cli_keys_init(&keys, cli, true);
     keys.room = &follow->import->room;
-    keys.watches_new_nodes = true;
     if (!cli_keys_write_all(&keys, follow_write, follow))
         import_keep_failure(follow->import, keys.failure);
     if (!follow_has_failed(follow))

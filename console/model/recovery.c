@@ -321,6 +321,8 @@ static int recovery_best_replica(
 static bool recovery_is_rival(const struct model *model, int primary, int other, int replica)
 {
     const struct model_node *node = model->nodes[other];
+    if (!model_node_is_lost(node) && node->figures_at == 0) /* for example, it is at maxclients */
+        return model->nodes[replica]->figures_at != 0;
     return !model_node_is_lost(node) && node->figures.keys > 0 &&
            recovery_copy_of(model, model->nodes[primary], node) != RECOVERY_NO_COPY &&
            (!recovery_has_same_history(node, model->nodes[replica]) ||
@@ -380,6 +382,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     for (unsigned r = 0; r < count && recovery.copy != RECOVERY_NO_COPY; r++)
         if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
             recovery.rival = replicas[r];
+    if (recovery.rival != MODEL_NOBODY && model->nodes[recovery.rival]->figures_at == 0)
+        recovery.copy = RECOVERY_OLD_COPY;
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;

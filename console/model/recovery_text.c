@@ -108,6 +108,10 @@ struct finding_text recovery_describe_copy(
     if (model_node_has_skipped_writes(replica))
         len += text_print(text.text + len, sizeof text.text - len,
             " (it has rejected a replicated command, so some values may be outdated)");
+    if (recovery->rival != MODEL_NOBODY && model->nodes[recovery->rival]->figures_at == 0)
+        len += text_print(text.text + len, sizeof text.text - len,
+            ", but replica %s may have more: first make it answer INFO",
+            finding_node_name(model, recovery->rival).text);
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,
             ", and its %s may be unable to read data from %s", replica->figures.version,
@@ -153,7 +157,7 @@ struct finding_text recovery_describe_loss(
     if (recovery->lost_has_more)
         recovery_describe_lost_replica(
             model, recovery->lost_replica, text.text + len, sizeof text.text - len);
-    else if (recovery->rival != MODEL_NOBODY)
+    else if (recovery->rival != MODEL_NOBODY && model->nodes[recovery->rival]->figures_at != 0)
         text_print(text.text + len, sizeof text.text - len, " (replica %s may have other keys)",
             finding_node_name(model, recovery->rival).text);
     return text;

@@ -181,6 +181,8 @@ static json_t *operation_about_continue(const struct plan *plan)
         json_array_append_new(lines, operation_about_return_replica(plan));
     plan_write_command(plan, &line);
     json_array_append_new(lines, operation_about_buffer(&line));
+    if (plan->kind == PLAN_REPAIR && strcmp(plan->finding, "one-host") == 0)
+        json_array_append_new(lines, json_string("fix no-replica")); /* after half of a swap */
     return lines;
 }
 

@@ -87,6 +87,17 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, a_replica_that_cannot_be_queried_may_have_more)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int primary = fake_cluster_find(model, 7001), silent = fake_cluster_find(model, 7004);
+    model->nodes[silent]->figures = (struct model_figures){ 0 };
+    model->nodes[silent]->figures_at = 0;
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    cr_expect_eq(recovery.rival, silent);
+    cr_expect_eq(recovery.copy, RECOVERY_OLD_COPY);
+}
+
 Test(console_repairs, a_replica_is_emptied_only_with_precautions)
 {
     struct plan plan;
