@@ -493,6 +493,9 @@ static void ownership_keep_keys(struct cluster *cluster, unsigned slot)
         ownership_assign(cluster, slot, cluster->myself);
         cluster_changed_synced(cluster);
     } else {
+        if (cluster->health
+                .starting) /* nodes.conf names no import, so the file may be older than a move */
+            ownership_set_leftover(cluster, slot, true);
         cluster_log(cluster, LOG_WARNING,
             "I have keys for slot %u, but the slot is assigned to another node. Setting it to "
             "importing state. %s",

@@ -817,6 +817,23 @@ static size_t count_copies(struct node *node)
     return count;
 }
 
+Test(last_copy, keys_from_before_a_move_are_leftovers)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {b} old"); /* slot 3300 */
+    node_expect(source, "OK", "SAVE");
+    node_expect(source, "1", "DEL {b}");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(source));
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 NODE %s", node_id(target));
+    node_expect(source, "OK", "CLUSTER SETSLOT 3300 NODE %s", node_id(target));
+    node_expect(source, "OK", "CLUSTER SAVECONFIG");
+    node_kill(source);
+    node_restart(source);
+    wait_until(
+        20000, strstr(node_text(source, "INFO cluster"), "cluster_leftover_slots:3300") != NULL);
+}
+
 Test(last_copy, a_dump_is_kept_if_the_append_only_file_is_outdated)
 {
     struct node *node = node_start("appendonly yes\nsave 3600 1\n");
