@@ -98,6 +98,21 @@ Test(console_repairs, a_replica_that_cannot_be_queried_may_have_more)
     cr_expect_eq(recovery.copy, RECOVERY_OLD_COPY);
 }
 
+Test(console_repairs, no_slots_move_to_a_shard_whose_replica_would_delete_them)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int source = fake_cluster_find(model, 7002);
+    struct plan_reshard_request request = {
+        .from = &source, .from_count = 1, .to = fake_cluster_find(model, 7001), .slots = 10
+    };
+    strcpy(model->nodes[request.to]->figures.version, "slotd 1.0.0");
+    strcpy(model->nodes[fake_cluster_find(model, 7004)]->figures.version, "valkey 9.1.0");
+    cr_assert_not(plan_reshard(model, &request, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "would not learn of the move"), "%s", error.text);
+}
+
 Test(console_repairs, a_replica_is_emptied_only_with_precautions)
 {
     struct plan plan;
