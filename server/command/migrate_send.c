@@ -277,6 +277,7 @@ enum migrate_result migrate_send(
     enum migrate_result result = MIGRATE_BROKEN;
     for (int tries = 0; tries < 2 && again; tries++) {
         struct sending sending = { .target = target, .failure = failure };
+        failure[0] = '\0'; /* of the first attempt */
         result = migrate_send_attempt(&sending, items, count, &again);
     }
     return result;

@@ -48,6 +48,16 @@ Test(migrate, moves_keys_to_redis)
     moves_keys_to(node_start(""), node_start_program("redis-server", ""));
 }
 
+Test(migrate, succeeds_if_the_target_has_closed_the_cached_connection)
+{
+    struct node *source = node_start(""), *target = node_start("");
+    for (int round = 0; round < 2; round++) {
+        node_expect(source, "OK", "SET key%d value", round);
+        node_expect(source, "OK", "MIGRATE 127.0.0.1 %d key%d 0 20000", node_port(target), round);
+        node_expect(target, "1", "CLIENT KILL TYPE normal");
+    }
+}
+
 Test(migrate, moves_keys_to_another_database)
 {
     struct node *source = node_start(""), *target = node_start("");
