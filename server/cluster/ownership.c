@@ -192,6 +192,12 @@ static bool ownership_is_import_of_predecessor(const struct cluster *cluster,
            !slot_set_has(&cluster->slots.leftovers, slot);
 }
 
+/* An RDB file may still have keys that the node has moved away since. */
+static bool ownership_may_have_old_keys(const struct cluster *cluster)
+{
+    return cluster->health.starting && !cluster->config.has_aof;
+}
+
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,
     uint64_t epoch, unsigned slot, struct losses *losses)
 {
@@ -222,8 +228,8 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || has_keys)
         ownership_set_importing(cluster, slot, claimer);
-    if (has_keys &&
-        (claimer->succeeds || handover_is_epoch_far_ahead(epoch, myself->config_epoch))) {
+    if (has_keys && (claimer->succeeds || ownership_may_have_old_keys(cluster) ||
+                        handover_is_epoch_far_ahead(epoch, myself->config_epoch))) {
         ownership_set_leftover(cluster, slot, true);
         losses->has_leftovers = true;
     }
@@ -493,8 +499,7 @@ static void ownership_keep_keys(struct cluster *cluster, unsigned slot)
         ownership_assign(cluster, slot, cluster->myself);
         cluster_changed_synced(cluster);
     } else {
-        if (cluster->health
-                .starting) /* nodes.conf names no import, so the file may be older than a move */
+        if (ownership_may_have_old_keys(cluster))
             ownership_set_leftover(cluster, slot, true);
         cluster_log(cluster, LOG_WARNING,
             "I have keys for slot %u, but the slot is assigned to another node. Setting it to "
