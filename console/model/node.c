@@ -177,9 +177,14 @@ bool model_node_deletes_strays(const struct model_node *node)
     return strncmp(node->figures.version, "valkey ", 7) == 0;
 }
 
+bool model_version_deletes_strays_if_promoted(const char *version)
+{
+    return strncmp(version, "valkey ", 7) == 0 && strverscmp(version, "valkey 8.2") >= 0;
+}
+
 bool model_node_deletes_strays_if_promoted(const struct model_node *node)
 {
-    return model_node_deletes_strays(node) && strverscmp(node->figures.version, "valkey 8.2") >= 0;
+    return model_version_deletes_strays_if_promoted(node->figures.version);
 }
 
 bool model_node_has_databases(const struct model_node *node)

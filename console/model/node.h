@@ -364,6 +364,7 @@ bool model_node_has_disk_error(const struct model_node *node);
  * restart, and 9.1 also when it is promoted. */
 bool model_node_deletes_strays(const struct model_node *node);
 bool model_node_deletes_strays_if_promoted(const struct model_node *node);
+bool model_version_deletes_strays_if_promoted(const char *version);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
 /* Whether the node has keys in databases other than 0. */

@@ -660,6 +660,27 @@ static bool plan_build_check_replicas(
     return true;
 }
 
+/* Valkey tells only connected replicas that it imports a slot. */
+static void plan_build_note_absent_replicas(
+    struct plan *plan, const struct model *model, int target)
+{
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        const char *version =
+            node->figures_at != 0 ? node->figures.version : node->last_seen.version;
+        bool may_delete = version[0] != '\0'
+                              ? model_version_deletes_strays_if_promoted(version)
+                              : model_node_deletes_strays_if_promoted(model->nodes[target]);
+        if (plan_primary_of(model, n) == target && may_delete &&
+            (model_node_is_lost(node) || !node->figures.link_up))
+            plan_note(plan,
+                "warning: replica %s may not learn of a move with MIGRATE, because it isn't known "
+                "to be connected. "
+                "If it takes over while a slot is open, it deletes the keys that have arrived",
+                finding_node_name(model, n).text);
+    }
+}
+
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
@@ -680,6 +701,8 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
                 "how to merge or discard it",
                 finding_node_name(model, to).text);
         }
+        if (strstr(plan->notes, "may not learn of a move") == NULL) /* once is enough */
+            plan_build_note_absent_replicas(plan, model, to);
     }
     return true;
 }
