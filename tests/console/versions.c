@@ -131,6 +131,23 @@ static void check_import(struct node *source, int to)
     node_stop(source);
 }
 
+/* A Valkey 9 replica of another kind of primary must take over for the move. */
+static void move_slot(struct cluster *cluster, int slot, struct node *target, struct node *replica)
+{
+    int port = node_port(target);
+    if (slotctl("-p %d reshard --to %d --range %d --yes", port, port, slot) == 0)
+        return;
+    cr_assert(slotctl_printed("(valkey 9") && slotctl_printed("would not learn of the move"), "%s",
+        slotctl_output);
+    expect_done("-p %d wait synced", port);
+    expect_done("-p %d failover %d --yes", port, node_port(replica));
+    expect_done("-p %d wait synced", port);
+    expect_done("-p %d reshard --to %d --range %d --yes", port, node_port(replica), slot);
+    expect_done("-p %d wait synced", port);
+    expect_done("-p %d failover %d --yes", port, port);
+    cluster_wait_ok(cluster, 60000);
+}
+
 /* One primary of each side, with a replica of the other side. A failover needs both votes. */
 static void check_cluster(void)
 {
@@ -143,8 +160,7 @@ static void check_cluster(void)
     cluster_form(&cluster, CLUSTER_BY_COMMANDS);
     for (int i = 0; i < 2; i++) {
         fill(nodes[i], tags[i]);
-        expect_done("-p %d reshard --to %s --range %d --yes", node_port(nodes[0]),
-            node_id(nodes[!i]), slots[i]);
+        move_slot(&cluster, slots[i], nodes[!i], nodes[2 + !i]);
         expect_filled(nodes[!i], tags[i]);
         cluster_wait_ok(&cluster, 60000);
     }
