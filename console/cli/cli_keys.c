@@ -55,7 +55,7 @@ void cli_key_list_add(struct cli_key_list *list, struct bytes name)
     buffer_free(&shown);
 }
 
-void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *more)
+static void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *more)
 {
     size_t len = strlen(list->names);
     if (more->count > 0 && len + strlen(more->names) + 12 < sizeof list->names)
@@ -66,6 +66,13 @@ void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *mo
     else if (more->count > 0 && list->names[len - 1] != '.')
         snprintf(list->names + len, sizeof list->names - len, ", ...");
     list->count += more->count;
+}
+
+void cli_keys_add_refused(struct cli_keys *keys, const struct cli_keys *more)
+{
+    if (keys->refused.count == 0)
+        memcpy(keys->refusal, more->refusal, sizeof keys->refusal);
+    cli_key_list_merge(&keys->refused, &more->refused);
 }
 
 void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace)
@@ -435,9 +442,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     write(context, &again);
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
-    if (keys->refused.count == 0)
-        memcpy(keys->refusal, again.refusal, sizeof keys->refusal);
-    cli_key_list_merge(&keys->refused, &again.refused);
+    cli_keys_add_refused(keys, &again);
     if (again.written > 0)
         cli_print(keys->cli,
             "a primary was restarted or replaced in the meantime: %s key%s written again\n",

@@ -15,7 +15,6 @@ struct cli_key_list {
     char names[200]; /* "a", "b", "c", ... */
 };
 void cli_key_list_add(struct cli_key_list *list, struct bytes name);
-void cli_key_list_merge(struct cli_key_list *list, const struct cli_key_list *more);
 
 struct cli_keys {
     struct cli *cli;
@@ -50,6 +49,8 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
 bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Adds the key to `existing` if it exists. */
 bool cli_keys_look_for(struct cli_keys *keys, unsigned database, struct bytes name);
+/* Adds the keys that were refused in a later pass. The message of the first refusal is kept. */
+void cli_keys_add_refused(struct cli_keys *keys, const struct cli_keys *more);
 /* Fails the command, and names the keys whose values were refused. */
 int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys);
 /* Waits for all outstanding replies. */

@@ -395,9 +395,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
         import_keep_failure(follow->import, keys.failure);
     if (!follow_has_failed(follow))
         follow_check_cluster(follow);
-    if (total->refused.count == 0)
-        memcpy(total->refusal, keys.refusal, sizeof total->refusal);
-    cli_key_list_merge(&total->refused, &keys.refused);
+    cli_keys_add_refused(total, &keys);
     cli_progress_end(cli);
     cli_set(cli, "changes", json_integer(keys.written));
     cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));

@@ -2,15 +2,14 @@
 
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
+#include "console/operation/plan_build.h"
 #include <string.h>
 
 /* NULL: the node is not a replica, or it or its primary is not in the model. */
 static const struct model_node *rolling_sync_primary(const struct model *model, int node)
 {
-    int primary = node != MODEL_NOBODY && model->nodes[node]->replica
-                      ? model_find_id(model, &model->nodes[node]->primary)
-                      : MODEL_NOBODY;
-    return primary != MODEL_NOBODY ? model->nodes[primary] : NULL;
+    int primary = node != MODEL_NOBODY ? plan_primary_of(model, node) : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && model->nodes[node]->replica ? model->nodes[primary] : NULL;
 }
 
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
