@@ -373,7 +373,7 @@ static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_ow
     }
 }
 
-/* A primary that has failed after its last key had arrived has made no write fail. */
+/* If a primary goes down after it has received its last key, no write fails to reveal that. */
 static bool cli_keys_check_primaries(
     struct cli_keys *keys, const struct model *model, const json_t *primaries)
 {

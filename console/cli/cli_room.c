@@ -190,7 +190,7 @@ bool cli_room_report(struct cli_room *room, struct error *why)
     for (size_t i = 0; i < cli->model->node_count; i++) {
         const struct model_node *now = cli->model->nodes[i];
         const struct cli_room_node *node = cli_room_find(room, &now->id);
-        int64_t before = node != NULL ? node->evicted : 0; /* otherwise it has been added since */
+        int64_t before = node != NULL ? node->evicted : 0; /* NULL: added during the copy */
         if (before < 0 || now->figures.evicted <= before)
             continue;
         total += now->figures.evicted - before;

@@ -60,7 +60,7 @@ struct import {
     bool no_transactions; /* the source has refused one */
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct cli_functions functions;
-    struct error refusal;   /* of some of them; empty: none */
+    struct error refusal;   /* names the libraries that were refused; empty: none */
     bool functions_refused; /* the source has refused to list them, and that was reported */
     bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */

@@ -32,7 +32,7 @@ struct restore {
     int64_t duplicates;            /* keys that are in several files */
     struct cli_keys there;         /* keys that the cluster already has */
     struct cli_functions functions;
-    struct error refusal; /* of some of them; empty: none */
+    struct error refusal; /* names the libraries that were refused; empty: none */
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
     bool has_aof;         /* one of those is an append-only file, or a part of one */
@@ -45,7 +45,7 @@ struct restore {
     int64_t begun_at;             /* milliseconds since 1970 */
     struct cli_key_list doubtful; /* that were not overwritten, because they have been used since */
     json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
-    struct error unsure; /* why what it wrote may be lost; empty: there is no reason */
+    struct error unsure; /* why restored keys may have been lost since; or empty */
 };
 
 /* Reads all files completely, and changes nothing. Returns false and sets there.failure if it is

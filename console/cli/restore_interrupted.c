@@ -119,8 +119,7 @@ int restore_continue(struct restore *restore)
             restore->primaries = json_incref(json_object_get(note, "primaries"));
             restore_find_unsure_primary(restore);
             if (restore->unsure.text[0] != '\0')
-                cli_print(restore->cli,
-                    "warning: %s. Only a restore that starts over overwrites them\n",
+                cli_print(restore->cli, "warning: %s. To overwrite them, start the restore over\n",
                     restore->unsure.text);
         }
     }

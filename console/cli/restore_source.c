@@ -22,8 +22,9 @@ const char restore_source_aof_advice[] =
     "To convert an append-only file, copy the whole appendonlydir (or the single appendonly.aof) "
     "into an empty directory DIR. Start the server program that wrote it with --dir DIR --port "
     "PORT --appendonly yes --cluster-enabled no; add --appenddirname and --appendfilename if the "
-    "names differ. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb. For the file of a "
-    "cluster node of Redis 8.4 or later, use slotd instead: Redis would bring back the keys of "
+    "names differ. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb. If a cluster node "
+    "running Redis 8.4 or later wrote the file, convert it with slotd instead: Redis would bring "
+    "back the keys of "
     "slots that the node has given away";
 
 static struct restore_file *restore_source_add(

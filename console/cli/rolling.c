@@ -283,7 +283,7 @@ struct rolling {
     const struct cli_arguments *arguments;
     const struct cli_nodes *nodes;
     const struct cli_nodes *named; /* by --full-sync */
-    size_t done;                   /* it is the turn of the next node */
+    size_t done;                   /* finished nodes; also the index of the current one */
     bool syncs;                    /* that node needs a full sync: see rolling_sync.h */
     bool commands_checked;         /* see rolling_to_check_commands */
 };
@@ -622,9 +622,9 @@ const struct cli_command rolling_command = {
         "With --to, the command must restart the node with that program. Nodes that already run it "
         "are skipped. Nothing is run if the cluster has data that the program can't load, and no "
         "further node is restarted if the program lacks a command that clients have used.\n"
-        "A node that is older than its primary may skip writes until it is upgraded. Unless it "
-        "then has a full sync anyway, slotctl empties it to force one. Meanwhile, it can't replace "
-        "its primary.",
+        "A node that is older than its primary may skip writes until it is upgraded. If it doesn't "
+        "get a full sync after the upgrade, slotctl deletes its keys to force one. It can't take "
+        "over until that sync has finished.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)", .is_list = true },
         [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" },

@@ -333,19 +333,16 @@ static void findings_find_surplus(
         struct finding *finding =
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
         if (model_surplus_keys(model, model->nodes[i]) > 0)
-            finding_advise(finding,
-                "run SAVE on the replica and copy its RDB file, because a full sync deletes these "
-                "keys. If clients miss keys, slotctl restore FILE --missing brings them back; if "
-                "the "
-                "primary can't store them, fail over to the replica. If nobody needs them, stop "
-                "the "
-                "replica, and replace it");
+            finding_advise(
+                finding, "run SAVE on the replica and copy its RDB file, because a full sync "
+                         "deletes these keys. If clients miss keys, slotctl restore FILE --missing "
+                         "brings them back; if the primary can't store them, fail over to the "
+                         "replica. If nobody needs them, stop the replica, and replace it");
         else
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync deletes such "
                 "writes. To serve them, fail over to the replica, and then replace its former "
-                "primary. If "
-                "nobody needs them, run CONFIG RESETSTAT on the primary");
+                "primary. If nobody needs them, run CONFIG RESETSTAT on the primary");
     }
 }
 

@@ -110,7 +110,7 @@ struct finding_text recovery_describe_copy(
             " (it has rejected a replicated command, so some values may be outdated)");
     if (recovery->rival != MODEL_NOBODY && model->nodes[recovery->rival]->figures_at == 0)
         len += text_print(text.text + len, sizeof text.text - len,
-            ", but replica %s may have more: first make it answer INFO",
+            ", but replica %s may have more: first find out why slotctl can't read its INFO",
             finding_node_name(model, recovery->rival).text);
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,

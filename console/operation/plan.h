@@ -117,7 +117,7 @@ struct plan {
      * node is from its share now. */
     double threshold, distance;
     char finding[32];   /* of a repair: the name of the finding's row */
-    bool is_precaution; /* of a repair: check doesn't report that finding */
+    bool is_precaution; /* of a repair: no finding led to it, so fix can't continue it */
     bool has_price;     /* of a repair: has a cost, which the user must see in its notes */
     bool hides_keys;    /* a node that keys are moved from: see model_node_may_hide_keys */
     bool merges;        /* of a repair: it moves keys that may be outdated, as the user has asked */

@@ -487,9 +487,8 @@ static void plan_build_note_replicas(struct plan *plan, const struct model *mode
             !model_node_reads_all(node, model->nodes[to]))
             plan_note(plan,
                 "warning: replica %s (%s) may be unable to read keys of newer types, such as "
-                "hashes "
-                "with field expiry or vector sets. If %s receives any, the replica %s, and a "
-                "failover would lose them. Run slotctl check after the move",
+                "hashes with field expiry or vector sets. If %s receives any, the replica %s, and "
+                "a failover would lose them. Run slotctl check after the move",
                 finding_node_name(model, n).text, node->figures.version,
                 finding_node_name(model, to).text, risk);
     }
@@ -640,9 +639,8 @@ static bool plan_build_check_replicas(
         if (model_node_deletes_strays_if_promoted(node) && !model_node_deletes_strays(target))
             return error_set(error,
                 "replica %s (%s) would not learn of the move from its primary %s (%s), so in a "
-                "failover it "
-                "could delete the keys that have arrived. Fail over to that replica or replace it "
-                "first",
+                "failover it could delete the keys that have arrived. Fail over to that replica or "
+                "replace it first",
                 finding_node_name(model, n).text, node->figures.version,
                 finding_node_name(model, move->to).text, target->figures.version);
         bool may_get_them = plan_build_reads_payloads(target, source) ||
@@ -675,8 +673,8 @@ static void plan_build_note_absent_replicas(
             (model_node_is_lost(node) || !node->figures.link_up))
             plan_note(plan,
                 "warning: replica %s may not learn of a move with MIGRATE, because it isn't known "
-                "to be connected. "
-                "If it takes over while a slot is open, it deletes the keys that have arrived",
+                "to be connected. If it takes over while a slot is open, it deletes the keys that "
+                "have arrived",
                 finding_node_name(model, n).text);
     }
 }

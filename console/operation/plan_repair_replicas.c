@@ -77,13 +77,12 @@ static bool plan_repair_add_full_sync(
         setting_number(&model->nodes[replica]->settings, SETTING_VALIDITY_FACTOR, 1) == 0)
         return error_set(error,
             "%s must be emptied for a full sync, and could then be elected without keys, because "
-            "its "
-            "cluster-replica-validity-factor is 0. First raise that with CONFIG SET",
+            "its cluster-replica-validity-factor is 0. Raise it with CONFIG SET first",
             finding_node_name(model, replica).text);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     enum model_saving saving = model_node_saving(model->nodes[primary]);
-    if (saving ==
-        MODEL_SAVES_RDB) /* its file may lack much of what the replica is about to delete */
+    /* The primary's RDB file may lack much of what the replica is about to delete. */
+    if (saving == MODEL_SAVES_RDB)
         plan_add_step(plan, PLAN_SAVE, peer, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_MEET, node, peer);

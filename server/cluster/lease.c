@@ -66,9 +66,8 @@
 enum {
     PATIENCE = 2000,        /* ms */
     REPLICA_PATIENCE = 500, /* ms; a redis-server connects again within 100 */
-    ELECTION_DELAY =
-        1000,     /* ms; of the best redis-server replica at most, and more for each rank */
-    RENEWALS = 2, /* in a node timeout */
+    ELECTION_DELAY = 1000,  /* ms; a redis-server replica waits up to this long per rank */
+    RENEWALS = 2,           /* in a node timeout */
 };
 
 /* Whether the node is a replica of this one that could be elected in its place. */
@@ -102,7 +101,8 @@ static bool lease_may_have_failed(const struct cluster *cluster)
            cluster->now - cluster->lease.slotless >= cluster->config.node_timeout;
 }
 
-/* For each answer, before its gossip is read. A redis-server clears a FAIL flag after two node
+/* Sets how long the voter counts as objecting if this answer says nothing about this node. If it
+ * does, lease_flags_received overrides that. A redis-server clears a FAIL flag after two node
  * timeouts. */
 static void lease_assume_no_opinion(const struct cluster *cluster, struct cluster_node *node)
 {
