@@ -188,7 +188,7 @@ struct step_move {
     bool failing;                     /* a slot failed: no other is begun */
     struct slot_set finished;         /* moved after the end was decided */
     struct slot_set rolled_back;      /* still with the source, and closed */
-    struct slot_set half_rolled_back; /* the same, but the target may still say importing */
+    struct slot_set half_rolled_back; /* not moved, but the target may still say importing */
     struct slot_set open;             /* failed in the middle */
     unsigned open_keys;               /* keys of these that had moved */
     bool has_uncounted;               /* there may be more */

@@ -111,6 +111,7 @@ static void step_slot_on_migrating(
         step_slot_ask(slot, node, STEP_TRIES, step_slot_on_source_told, "SETSLOT", "NODE",
             step_slot_node_id(operation, operation->move->target));
     } else {
+        slot->opened = !not_owner || step_current(operation)->resumed;
         step_move_slot_failed(slot, node, "SETSLOT MIGRATING", error);
     }
 }

@@ -95,8 +95,9 @@ static void step_parts_write_state(struct operation *operation)
                 format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are",
                 source, target, moved);
         if (!slot_set_is_empty(&move->half_rolled_back))
-            buffer_printf(&half, "; %s stayed on %s, but %s may still be in the importing state",
-                format_slots(&move->half_rolled_back).text, source, target);
+            buffer_printf(&half, "; %s %s not moved, but %s may still be in the importing state",
+                format_slots(&move->half_rolled_back).text,
+                slot_set_count(&move->half_rolled_back) == 1 ? "was" : "were", target);
     }
     buffer_terminate(&open);
     buffer_terminate(&half);
