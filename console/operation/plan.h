@@ -124,7 +124,7 @@ struct plan {
     bool tls;           /* of PLAN_TLS: it is switched on */
     int port_offset;    /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;    /* estimated duration; -1: not known */
-    char notes[1024];   /* what one should know before confirming; lines that end with '\n' */
+    char notes[4096];   /* what one should know before confirming; lines that end with '\n' */
     /* How its slots move, in a sentence. Empty for a repair, and if the user has chosen MIGRATE. */
     char method[320];
     char losses[200]; /* see plan_losses */

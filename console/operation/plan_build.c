@@ -83,16 +83,14 @@ void plan_add_loss(struct plan *plan, const char *sentence)
 
 void plan_note(struct plan *plan, const char *format, ...)
 {
+    char note[sizeof plan->notes / 4];
     size_t len = strlen(plan->notes);
     va_list args;
     va_start(args, format);
-    vsnprintf(plan->notes + len, sizeof plan->notes - len, format, args);
+    vsnprintf(note, sizeof note, format, args);
     va_end(args);
-    len = strlen(plan->notes);
-    if (len + 1 < sizeof plan->notes) {
-        plan->notes[len] = '\n';
-        plan->notes[len + 1] = '\0';
-    }
+    if (strstr(plan->notes, note) == NULL)
+        snprintf(plan->notes + len, sizeof plan->notes - len, "%s\n", note);
 }
 
 void plan_note_needed_replica(struct plan *plan, const struct model *model, int index)
@@ -287,13 +285,12 @@ static int64_t plan_build_estimate_seconds(const struct plan *plan, const struct
 /* Says where the bytes come from. */
 static void plan_build_note_sample(struct plan *plan, const struct model *model)
 {
-    static const char note[] = "bytes are estimated from a sample of keys";
     struct slot_set moved;
     plan_moved_slots(plan, &moved);
     if (plan->by == PLAN_BY_BYTES)
         slot_set_add_range(&moved, 0, SLOT_COUNT - 1);
-    if (slot_set_overlaps(&moved, &model->slots_sampled) && strstr(plan->notes, note) == NULL)
-        plan_note(plan, "%s", note);
+    if (slot_set_overlaps(&moved, &model->slots_sampled))
+        plan_note(plan, "bytes are estimated from a sample of keys");
 }
 
 /* Keys that weren't measured count with the average size of their node's keys. */
@@ -378,22 +375,20 @@ void plan_note_memory(struct plan *plan, const struct model *model)
 static void plan_build_note_json_at(struct plan *plan, const struct model *model, int index, int to)
 {
     const struct model_figures *figures = &model->nodes[index]->figures;
-    char note[300], name[64], target[64];
+    char name[64], target[64];
     if (figures->version[0] == '\0' || figures->json != MODEL_JSON_NONE)
         return;
     model_node_name(model, index, name, sizeof name);
     if (index == to)
-        snprintf(note, sizeof note,
+        plan_note(plan,
             "%s has no JSON module: if these slots have a JSON document, the move stops there, and "
             "can't be finished or undone until you load a module or delete the document",
             name);
     else
-        snprintf(note, sizeof note,
+        plan_note(plan,
             "replica %s has no JSON module: a failover to it loses any JSON documents that move "
             "to %s",
             name, model_node_name(model, to, target, sizeof target));
-    if (strstr(plan->notes, note) == NULL)
-        plan_note(plan, "%s", note);
 }
 
 /* A primary that loses its last slot becomes a replica of the target, and so do its replicas. */
@@ -428,15 +423,12 @@ static void plan_build_note_json(struct plan *plan, const struct model *model)
 
 void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from)
 {
-    char note[400];
-    text_print(note, sizeof note,
-        "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. To "
-        "prevent that, enable appendonly on it first",
-        finding_node_name(model, to).text);
     if (model_node_saving(model->nodes[to]) == MODEL_SAVES_NOTHING &&
-        model_node_saving(model->nodes[from]) > MODEL_SAVES_NOTHING &&
-        strstr(plan->notes, note) == NULL)
-        plan_note(plan, "%s", note);
+        model_node_saving(model->nodes[from]) > MODEL_SAVES_NOTHING)
+        plan_note(plan,
+            "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. "
+            "To prevent that, enable appendonly on it first",
+            finding_node_name(model, to).text);
 }
 
 /* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */
@@ -699,8 +691,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
                 "how to merge or discard it",
                 finding_node_name(model, to).text);
         }
-        if (strstr(plan->notes, "may not learn of a move") == NULL) /* once is enough */
-            plan_build_note_absent_replicas(plan, model, to);
+        plan_build_note_absent_replicas(plan, model, to);
     }
     return true;
 }

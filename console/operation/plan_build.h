@@ -41,7 +41,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);
 
-/* Adds a line to the notes. What doesn't fit is truncated. */
+/* Adds a line to the notes, unless they have it already. What doesn't fit is truncated. */
 void plan_note(struct plan *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* For a node of the model that the plan takes away: notes if its primary then refuses writes. */
 void plan_note_needed_replica(struct plan *plan, const struct model *model, int index);
