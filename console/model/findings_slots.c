@@ -485,6 +485,33 @@ static void findings_advise_on_lost_target(
     finding->clients = "commands fail for keys that have moved, and for new keys";
 }
 
+/* Extends the text if keys of the open slot are at risk, or may be lost already. */
+static void findings_add_open_risk(
+    struct finding *finding, const struct model *model, unsigned slot)
+{
+    size_t len = strlen(finding->text);
+    int replica = open_slots_unaware_replica(model, slot);
+    if (replica != MODEL_NOBODY) {
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; replica %s doesn't know of the import, so a failover to it would delete the keys "
+            "that have arrived",
+            finding_node_name(model, replica).text);
+    } else if (open_slots_may_have_lost_keys(model, slot)) {
+        char command[sizeof finding->advice];
+        struct finding_text name = finding_node_name(model, open_slots_target(model, slot));
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; if %s took over during the move, it has deleted the keys that had arrived",
+            name.text);
+        memcpy(command, finding->advice, sizeof command);
+        finding_advise(finding,
+            "if the former primary of %s is still down, copy its files before you start it: "
+            "slotctl restore FILE --missing restores keys from an RDB file. To finish the move: %s",
+            name.text, command);
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "commands fail for keys that have moved, and for new keys";
+    }
+}
+
 static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, unsigned first)
 {
@@ -531,6 +558,8 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             findings_count_open_keys(model, slot->importing_at, set));
     else if (open_slots_lost_target(model, first) != MODEL_NOBODY)
         findings_advise_on_lost_target(finding, model, open_slots_lost_target(model, first));
+    else
+        findings_add_open_risk(finding, model, first);
     return finding;
 }
 

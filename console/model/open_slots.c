@@ -74,3 +74,40 @@ int open_slots_successor(const struct model *model, unsigned slot)
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     return recovery.copy != RECOVERY_NO_COPY ? recovery.replica : MODEL_NOBODY;
 }
+
+static bool open_slots_deletes_if_promoted(const struct model *model, int replica)
+{
+    return model_node_deletes_strays_if_promoted(model->nodes[replica]);
+}
+
+bool open_slots_check_replicas(const struct model *model, int primary, struct error *error)
+{
+    int replica = model_find_replica(model, primary, open_slots_deletes_if_promoted);
+    return replica == MODEL_NOBODY || model_node_deletes_strays(model->nodes[primary]) ||
+           error_set(error,
+               "replica %s (%s) would not learn of the move from its primary %s (%s), so in a "
+               "failover it could delete the keys that have arrived. Fail over to that replica or "
+               "replace it first",
+               finding_node_name(model, replica).text, model->nodes[replica]->figures.version,
+               finding_node_name(model, primary).text, model->nodes[primary]->figures.version);
+}
+
+int open_slots_unaware_replica(const struct model *model, unsigned slot)
+{
+    int primary = model->slots[slot].importing_at;
+    for (int i = 0; primary != MODEL_NOBODY && i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node_id_equal(&node->primary, &model->nodes[primary]->id) && node->has_view &&
+            open_slots_deletes_if_promoted(model, i) && !model_view_has_move(&node->view, slot))
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
+bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot)
+{
+    const struct model_slot *state = &model->slots[slot];
+    int target = open_slots_target(model, slot);
+    return target != MODEL_NOBODY && target != state->owner && state->importing_at != target &&
+           model->open_keys[slot] == 0 && open_slots_deletes_if_promoted(model, target);
+}

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+struct error;
 struct model;
 struct model_slot;
 
@@ -26,5 +27,15 @@ int open_slots_other_end(const struct model *model, unsigned slot);
 int open_slots_lost_target(const struct model *model, unsigned slot);
 /* A replica of that lost primary that answers and may have keys of the slot; or MODEL_NOBODY. */
 int open_slots_successor(const struct model *model, unsigned slot);
+
+/* When a Valkey 9 replica takes over, it deletes its keys in slots that it neither owns nor imports.
+ * It learns of an import only from a Valkey primary: when the import begins, or in a full sync. */
+
+/* Fails if the primary has such a replica, and can never tell it of an import. */
+bool open_slots_check_replicas(const struct model *model, int primary, struct error *error);
+/* Such a replica that doesn't know that its primary is importing the slot; or MODEL_NOBODY. */
+int open_slots_unaware_replica(const struct model *model, unsigned slot);
+/* Whether the slot is migrating to a node that may have been such a replica. */
+bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot);
 
 #endif

@@ -298,3 +298,11 @@ bool model_view_equal(const struct model_view *a, const struct model_view *b)
             return false;
     return a->move_count == 0 || memcmp(a->moves, b->moves, a->move_count * sizeof *a->moves) == 0;
 }
+
+bool model_view_has_move(const struct model_view *view, unsigned slot)
+{
+    for (size_t i = 0; i < view->move_count; i++)
+        if (view->moves[i].slot == slot)
+            return true;
+    return false;
+}

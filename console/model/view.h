@@ -50,6 +50,8 @@ static inline const struct model_view_node *model_view_own(const struct model_vi
 {
     return view->lines[view->self].node;
 }
+/* Whether the node itself migrates or imports the slot. */
+bool model_view_has_move(const struct model_view *view, unsigned slot);
 /* Copies an answer to CLUSTER NODES and sets all pongs from the last few seconds to the same time,
  * which is `wall` or a little later. */
 void model_view_even_times(struct bytes text, int64_t wall, struct buffer *out);

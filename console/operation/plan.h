@@ -109,6 +109,7 @@ struct plan {
     size_t step_count, step_capacity;
     enum plan_failover_mode mode; /* of a failover */
     bool loses_keys;              /* the user has accepted that */
+    bool follows_loss;            /* keys of its slots may be lost already; the notes say so */
     bool evicts;                  /* see plan_would_evict; the notes say so */
     enum plan_eviction eviction;
     bool replace;         /* of a reshard: overwrite keys that the target already has */

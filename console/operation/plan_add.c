@@ -138,6 +138,26 @@ static bool plan_add_check_databases(
            capacity_fail(model, node, primary, error);
 }
 
+/* Only Valkey tells a new replica of its imports, see open_slots.h. */
+static bool plan_add_check_imports(
+    const struct model *model, const struct address *address, int primary, struct error *error)
+{
+    int node = model_find_address(model, address);
+    if (node == MODEL_NOBODY || model->nodes[node]->replica ||
+        model_node_deletes_strays(model->nodes[primary]) ||
+        !model_node_deletes_strays_if_promoted(model->nodes[node]))
+        return true;
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        if (model->slots[s].importing_at == primary)
+            return error_set(error,
+                "%s is importing slot %u. %s (%s) would not learn of that, so a failover to it "
+                "would delete the keys that have arrived: wait for the reshard to end, or run "
+                "slotctl fix slots-open",
+                finding_node_name(model, primary).text, s, finding_node_name(model, node).text,
+                model->nodes[node]->figures.version);
+    return true;
+}
+
 static void plan_add_note_risks(
     struct plan *plan, const struct model *model, size_t count, int primary)
 {
@@ -168,7 +188,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         return false;
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++)
         if (!plan_add_check_json(model, &nodes[i], primary, error) ||
-            !plan_add_check_databases(model, &nodes[i], primary, error))
+            !plan_add_check_databases(model, &nodes[i], primary, error) ||
+            !plan_add_check_imports(model, &nodes[i], primary, error))
             return false;
     for (size_t i = 0; i < count; i++) {
         bool foreign = plan_add_is_foreign(model, &nodes[i], primary);

@@ -628,13 +628,6 @@ static bool plan_build_check_replicas(
             continue;
         if (capacity_lacks_database(node, source))
             return capacity_fail(model, n, move->from, error);
-        if (model_node_deletes_strays_if_promoted(node) && !model_node_deletes_strays(target))
-            return error_set(error,
-                "replica %s (%s) would not learn of the move from its primary %s (%s), so in a "
-                "failover it could delete the keys that have arrived. Fail over to that replica or "
-                "replace it first",
-                finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, move->to).text, target->figures.version);
         bool may_get_them = plan_build_reads_payloads(target, source) ||
                             !model_version_reads(node->figures.version, target->figures.version);
         if (may_get_them && !plan_build_reads_payloads(node, source))
@@ -647,7 +640,7 @@ static bool plan_build_check_replicas(
                 source->figures.version,
                 plan_build_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
     }
-    return true;
+    return open_slots_check_replicas(model, move->to, error);
 }
 
 /* Valkey tells only connected replicas that it imports a slot. */

@@ -136,14 +136,6 @@ bool plan_repair_move_keys(const struct repair *repair)
     return true;
 }
 
-static bool plan_repair_has_move(const struct model_node *node, unsigned slot)
-{
-    for (size_t i = 0; i < node->view.move_count; i++)
-        if (node->view.moves[i].slot == slot)
-            return true;
-    return false;
-}
-
 /* SETSLOT IMPORTING has to name a source, but any other primary will do. Slots that are open are
  * left alone, because their own repair comes first, unless they have no owner: then another node
  * may have opened them for the same search. */
@@ -166,7 +158,7 @@ bool plan_repair_reveal_keys(const struct repair *repair)
         const struct model_slot *slot = &model->slots[s];
         bool is_unowned = slot->owner == MODEL_NOBODY || slot->denied;
         bool is_searched = is_unowned && slot->migrating_to == MODEL_NOBODY &&
-                           !plan_repair_has_move(model->nodes[index], s);
+                           !model_view_has_move(&model->nodes[index]->view, s);
         if ((slot->owner != index || slot->denied) && slot->second_owner != index &&
             (!open_slots_has(model, s) || is_searched))
             slot_set_add(&slots, s);

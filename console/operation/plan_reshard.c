@@ -240,6 +240,23 @@ static void plan_reshard_add_detours(struct reshard *reshard, struct plan *plan)
     }
 }
 
+static void plan_reshard_note_lost_keys(struct plan *plan, const struct model *model)
+{
+    struct slot_set slots;
+    plan_moved_slots(plan, &slots);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (!open_slots_may_have_lost_keys(model, s))
+            slot_set_remove(&slots, s);
+    if (slot_set_is_empty(&slots))
+        return;
+    plan->follows_loss = true;
+    plan_note(plan,
+        "warning: keys of %s may be lost. If the target took over during the move, it has deleted "
+        "the keys that had arrived. If its former primary is still down, copy that node's files "
+        "before you start it",
+        format_slots(&slots).text);
+}
+
 static bool plan_reshard_choose(struct reshard *reshard, struct error *error)
 {
     const struct plan_reshard_request *request = reshard->request;
@@ -272,6 +289,7 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     plan_reshard_add_moves(model, reshard.to, &reshard.chosen, false, plan);
     if (plan->step_count == 0)
         plan_add_node(plan, model, reshard.to);
+    plan_reshard_note_lost_keys(plan, model);
     plan_finish_moves(plan, model);
     return plan_check_moves(plan, model, error);
 }

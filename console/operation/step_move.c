@@ -130,6 +130,7 @@ void step_move_begin(struct operation *operation)
     if (move->crossing.resting || move->atomic.busy || move->last.is_pending)
         return;
     step_move_repeat_name(operation);
+    step_move_replicas_check(operation);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && step_move_must_wait(operation))
         return;

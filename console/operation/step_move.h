@@ -22,6 +22,7 @@ struct moving_slot {
     bool opened;                 /* the source may be sending clients to the target */
     bool target_owns;            /* an earlier run made the target the owner already */
     bool source_imports;         /* the source isn't the owner, but has keys */
+    int64_t announced_at;        /* client_now() when the target last replied to IMPORTING */
     unsigned keys_moved;
     bool has_uncounted; /* a MIGRATE that failed may have moved more keys */
 
@@ -278,6 +279,11 @@ bool step_move_replicas_keep_up(const struct step_move *move);
 /* Whether a replica has everything, or none had it in time. If not, step_move_begin is called
  * later. */
 bool step_move_replicas_have_all(struct operation *operation);
+/* Makes the step fail if the target has gained a replica that can't learn of an import. */
+void step_move_replicas_check(struct operation *operation);
+/* Whether a replica has missed the start of the import, and would learn of it if the target were
+ * told again. */
+bool step_move_replicas_missed(const struct moving_slot *slot);
 
 /* --- step_move_roles.c --- */
 

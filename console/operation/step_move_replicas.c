@@ -15,6 +15,8 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/model.h"
+#include "console/model/open_slots.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -25,6 +27,7 @@ enum {
     LOOK_MS = 1,        /* until the next query; doubles each time */
     LOOK_MAX_MS = 100,
     TELL_MS = 1000,  /* when the user is told of the wait */
+    VIEW_MS = 2000,  /* after this long, the target may no longer be importing a slot */
     ENDING_MS = 5000 /* how long a cancelled or failed move waits */
 };
 
@@ -237,4 +240,38 @@ bool step_move_replicas_have_all(struct operation *operation)
 {
     step_replicas_ask_if(operation, 0);
     return !operation->move->replicas.asking && step_replicas_have(operation->move, 0);
+}
+
+/* --- replicas that don't know of the import, see open_slots.h --- */
+
+static int step_replicas_find_target(const struct operation *operation)
+{
+    return model_find_id(
+        operation->options.model, &operation->plan.nodes[operation->move->target].id);
+}
+
+void step_move_replicas_check(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    int target = step_replicas_find_target(operation);
+    struct error why;
+    if (step_move_is_ending(operation) || step_current(operation)->resumed ||
+        slot_set_is_empty(&move->left) || target == MODEL_NOBODY ||
+        open_slots_check_replicas(operation->options.model, target, &why))
+        return;
+    text_print(move->failure, sizeof move->failure, "%s", why.text);
+    move->failed_at = move->target;
+    move->failing = true;
+}
+
+bool step_move_replicas_missed(const struct moving_slot *slot)
+{
+    const struct model *model = slot->operation->options.model;
+    int target = step_replicas_find_target(slot->operation);
+    int replica = open_slots_unaware_replica(model, slot->number);
+    return replica != MODEL_NOBODY && model->slots[slot->number].importing_at == target &&
+           model_node_deletes_strays(model->nodes[target]) &&
+           model->nodes[replica]->figures.link_up &&
+           model->nodes[replica]->view_at > slot->announced_at &&
+           client_now() - model->nodes[target]->view_at < VIEW_MS;
 }

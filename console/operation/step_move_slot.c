@@ -144,6 +144,7 @@ static void step_slot_on_importing(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
+    slot->announced_at = client_now();
     slot->target_owns = reply_is_error(reply) && strstr(reply->str, "already the owner") != NULL;
     if (!reply_is_ok(reply) && !slot->target_owns)
         step_move_slot_failed(slot, node, "SETSLOT IMPORTING", error);
@@ -460,6 +461,15 @@ static unsigned step_slot_batch_size(const struct operation *operation)
     return wanted < MOVE_KEYS_MAX ? wanted : MOVE_KEYS_MAX;
 }
 
+/* If this has failed, it is repeated after the next poll. */
+static void step_slot_on_announced(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    slot->announced_at = client_now();
+    step_slot_fetch_keys(slot);
+}
+
 static void step_slot_on_keys(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -470,6 +480,9 @@ static void step_slot_on_keys(
         step_move_slot_failed(slot, node, "GETKEYSINSLOT", error);
     } else if (reply->elements == 0) {
         step_move_next_database(slot);
+    } else if (step_move_replicas_missed(slot)) {
+        step_slot_ask(slot, operation->move->target, 1, step_slot_on_announced, "SETSLOT",
+            "IMPORTING", step_slot_node_id(operation, operation->move->source));
     } else {
         slot->last_keys = reply->elements < step_slot_batch_size(operation);
         step_slot_queue_migrate(slot, reply);

@@ -232,6 +232,92 @@ Test(console_peers, reshard_waits_for_replicas_of_valkey, LONG_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
+/* --- Valkey 9 replicas that connect while their primary is importing a slot --- */
+
+enum { TAG_SLOT = 15495 }; /* of {a}, which node 2 owns; it moves to node 0 */
+
+static struct node *start_cluster_and_valkey_node(void)
+{
+    const char *valkey = node_find_peer("valkey");
+    cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    port = cluster_first_port(cluster);
+    cluster_fill(cluster, "{a}", KEYS);
+    return cluster_add_node(cluster, valkey);
+}
+
+static void attach_replica(struct node *replica)
+{
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(cluster->nodes[0]));
+    wait_until(20000, node_info_is(replica, "master_link_status", "up"));
+}
+
+static pid_t start_slow_move(const char *output, const char *slots)
+{
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --rate 200 --move-method keys reshard --to %d --range %s --yes", port,
+            port, slots));
+    wait_until(20000, node_integer(cluster->nodes[0], "DBSIZE") > 0);
+    return pid;
+}
+
+Test(console_peers, a_replica_that_reconnects_during_a_move_learns_of_it, LONG_TEST)
+{
+    choose_server("valkey");
+    struct node *replica = start_cluster_and_valkey_node();
+    cluster_meet_node(cluster, replica);
+    attach_replica(replica);
+    node_expect(replica, "OK", "SAVE"); /* after a full sync, Valkey repeats the open slots */
+    node_kill(replica);
+    pid_t pid = start_slow_move(scratch_printf("%s/reshard.out", scratch_folder()), "15495");
+    node_restart(replica);
+    wait_until(20000, strstr(cluster_nodes_line(replica, replica), "[15495-<-") != NULL);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(replica, "master"));
+    cluster_wait_ok(cluster, 20000);
+    expect_done("-p %d fix slots-open --yes", port);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS);
+}
+
+Test(console_peers, a_move_stops_if_a_new_replica_cannot_learn_of_it, LONG_TEST)
+{
+    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    struct node *replica = start_cluster_and_valkey_node();
+    int status;
+    cluster_meet_node(cluster, replica);
+    pid_t pid = start_slow_move(output, "15495-15496"); /* the last slot moves alone */
+    attach_replica(replica);
+    waitpid(pid, &status, 0);
+    cr_expect_eq(WEXITSTATUS(status), 1);
+    cr_expect_not_null(strstr(file_read(output, NULL), "would not learn of the move"));
+    cr_expect_not_null(strstr(file_read(output, NULL), "no slot is open"));
+    cr_expect_eq(cluster_count_wrong(cluster, "{a}", KEYS), 0);
+}
+
+Test(console_peers, keys_that_a_new_replica_deletes_are_reported, LONG_TEST)
+{
+    struct node *replica = start_cluster_and_valkey_node();
+    struct node *target = cluster->nodes[0], *source = cluster->nodes[2];
+    const char *options = scratch_printf("-p %d", port);
+    node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", TAG_SLOT, node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", TAG_SLOT, node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {a}1 0 5000", port);
+    cr_expect_eq(slotctl("%s add %s --to %d --yes", options, node_address(replica), port), 1);
+    cr_expect(slotctl_printed("would not learn of that"), "%s", slotctl_output);
+    cluster_meet_node(cluster, replica);
+    attach_replica(replica);
+    wait_until(
+        20000, slotctl_finds(options, "slots-open", "warning", "doesn't know of the import"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, slotctl_finds(options, "slots-open", "problem", "has deleted the keys"));
+    cluster_wait_ok(cluster, 20000);
+    expect_done("%s fix slots-open --yes", options);
+    cr_expect(slotctl_printed("keys of slot 15495 may be lost") &&
+                  slotctl_printed("but keys may have been lost"),
+        "%s", slotctl_output);
+}
+
 /* Defines a test with the server under test, and a long one with Valkey. */
 #define TEST_WITH_VALKEY(name)                                                                     \
     Test(console_peers, name)                                                                      \
