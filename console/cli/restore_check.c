@@ -28,7 +28,8 @@ bool restore_wants(struct restore *restore, const struct restore_file *file,
     *counter = NULL;
     if (restore->match.data != NULL && !glob_matches(restore->match, key->name, false))
         return false;
-    if (file->has_slots && !slot_set_has(&file->slots, slot_of_key(key->name)))
+    unsigned slot = slot_of_key(key->name);
+    if (file->has_slots && !slot_set_has(&file->slots, slot) && !slot_set_has(&file->open, slot))
         *counter = &restore->strays;
     else if (key->expiry != RDB_NO_EXPIRY && key->expiry <= restore->now)
         *counter = &restore->expired;

@@ -5,6 +5,7 @@
 
 #include "common/memory.h"
 #include "common/node_id.h"
+#include "common/number.h"
 #include "console/cli/backup_folder.h"
 #include <dirent.h>
 #include <errno.h>
@@ -146,21 +147,38 @@ static bool restore_source_list(
     return true;
 }
 
-/* Finds the file of a primary with slots, and assigns those slots to the file. */
+/* `moves` is {"SLOT": "NODE ID"}, or NULL. */
+static bool restore_source_add_open(json_t *moves, struct slot_set *open)
+{
+    for (void *at = json_object_iter(moves); at != NULL; at = json_object_iter_next(moves, at)) {
+        uint64_t slot;
+        if (!number_parse_unsigned(bytes_of(json_object_iter_key(at)), &slot) || slot >= SLOT_COUNT)
+            return false;
+        slot_set_add(open, (unsigned)slot);
+    }
+    return true;
+}
+
+/* Finds the file of a primary with owned or open slots, and assigns those slots to the file. */
 static bool restore_source_add_slots(
     struct restore_source *source, const json_t *node, struct error *error)
 {
     const char *id = json_string_value(json_object_get(node, "name"));
     const json_t *ranges = json_object_get(node, "slots"), *range;
     struct restore_file *file = NULL;
+    struct slot_set open = { 0 };
     size_t i;
+    if (!restore_source_add_open(json_object_get(node, "importing"), &open) ||
+        !restore_source_add_open(json_object_get(node, "migrating"), &open))
+        return error_set(error, "nodes.json contains invalid slots");
     for (i = 0; i < source->count && id != NULL; i++)
         file = strstr(source->files[i].path, id) != NULL ? &source->files[i] : file;
-    if (id == NULL || json_array_size(ranges) == 0)
+    if (id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open)))
         return true;
     if (file == NULL)
         return error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
     file->has_slots = true;
+    file->open = open;
     json_array_foreach(ranges, i, range)
     {
         json_int_t first = json_integer_value(json_array_get(range, 0));

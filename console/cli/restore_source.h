@@ -11,6 +11,7 @@ struct restore_file {
     char path[PATH_MAX];
     bool has_slots; /* the node's slots are known: other keys in the file aren't the cluster's */
     struct slot_set slots;
+    struct slot_set open; /* that were moving to or from the node: it may have some of their keys */
     char digest[CLI_RDB_DIGEST_MAX]; /* SHA-256; empty: not known */
     /* Set by restore_find_duplicates. */
     bool has_duplicates; /* another file has some of its keys, too */

@@ -247,6 +247,27 @@ static void existing_keys_are_not_overwritten(void)
 
 TEST_BOTH(console_backup, existing_keys_are_not_overwritten)
 
+/* The keys of an open slot are in two files. */
+Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1], *one = node_start_owner("");
+    const char *tags[] = { "{b}", "{f}" };
+    for (int i = 0; i < 2; i++) {
+        unsigned slot = slot_of_key(bytes_of(tags[i]));
+        node_expect(owner, "OK", "MSET %sstays x %smoves x", tags[i], tags[i]);
+        node_expect(other, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(owner));
+        node_expect(owner, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(other));
+        node_expect(owner, "OK", "MIGRATE 127.0.0.1 %d %smoves 0 30000", node_port(other), tags[i]);
+    }
+    folder_make(folder("cli"));
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster backup %s %s", node_address(owner),
+        folder("cli"));
+    cr_expect_eq(
+        slotctl("-p %d restore %s --yes", node_port(one), folder("cli")), 0, "%s", slotctl_output);
+    node_expect(one, "4", "DBSIZE");
+}
+
 /* --- interruptions --- */
 
 /* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
