@@ -278,8 +278,17 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             format_bytes(&bytes, (int64_t)restore->largest));
     if (refusal->text[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
-    return cli_replicas_check(cli, &skipped) ? CLI_DONE
-                                             : cli_fail(cli, CLI_PROBLEM, "%s", skipped.text);
+    if (!cli_replicas_check(cli, &skipped))
+        return cli_fail(cli, CLI_PROBLEM, "%s", skipped.text);
+    if (restore->strays == 0)
+        return CLI_DONE;
+    operation_file_undone(cli->file); /* a rerun would skip them again */
+    return cli_fail(cli, CLI_PROBLEM,
+        "%s skipped in slots that their nodes didn't own. Such keys may be outdated, or may be the "
+        "only copy\n"
+        "to add them, restore the RDB files one by one with --missing; this may bring back deleted "
+        "keys",
+        format_keys(&count, restore->strays));
 }
 
 /* Functions come first: an application may call them as soon as it finds its keys. */

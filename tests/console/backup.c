@@ -1,5 +1,6 @@
 /* slotctl backup and restore, with clusters of different sizes. */
 #include "common/slot.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -266,6 +267,25 @@ Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
     cr_expect_eq(
         slotctl("-p %d restore %s --yes", node_port(one), folder("cli")), 0, "%s", slotctl_output);
     node_expect(one, "4", "DBSIZE");
+}
+
+Test(console_backup, restore_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct node *one = node_start_owner("");
+    int port = node_port(one);
+    node_expect(cluster->nodes[0], "OK", "SET {b}own x");
+    leave_key(cluster->nodes[1], cluster->nodes[0], "{b}left", "x");
+    cr_assert_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), folder("b")), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s", port, folder("b")), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("one by one with --missing"), "%s", slotctl_output);
+    node_expect(one, "1", "DBSIZE");
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, folder("b/shard-B.rdb")), 0,
+        "%s", slotctl_output);
+    node_expect(one, "2", "DBSIZE");
 }
 
 /* --- interruptions --- */
