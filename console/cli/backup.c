@@ -158,16 +158,17 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
     backup_set_source(copy, model, backup_choose_source(backup, model, shard->primary));
 }
 
-/* Slots that are moving, or whose owner doesn't answer. False: the error says which. */
+/* Slots that are moving or disputed, or whose owner doesn't answer. False: the error says which. */
 static bool backup_look_at_slots(struct backup *backup, const struct model *model)
 {
-    struct slot_set moving = { 0 }, lost = { 0 };
+    struct slot_set moving = { 0 }, disputed = { 0 }, lost = { 0 };
     backup->missing = (struct slot_set){ 0 };
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         const struct model_slot *slot = &model->slots[i];
-        if (slot->migrating_to != MODEL_NOBODY || slot->importing_at != MODEL_NOBODY ||
-            slot->disputed)
+        if (slot->migrating_to != MODEL_NOBODY || slot->importing_at != MODEL_NOBODY)
             slot_set_add(&moving, i);
+        if (slot->disputed)
+            slot_set_add(&disputed, i);
         if (slot->owner == MODEL_NOBODY || !slot->served)
             slot_set_add(slot->owner == MODEL_NOBODY ? &backup->missing : &lost, i);
     }
@@ -176,11 +177,16 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
             "%s: their primary doesn't answer, and a replica may lack its last writes: try again "
             "after slotctl wait ok succeeds",
             format_slots(&lost).text);
-    return slot_set_is_empty(&moving) ||
+    if (!slot_set_is_empty(&moving))
+        return error_set(&backup->error,
+            "the move of %s hasn't ended, so keys are on two nodes; wait until the reshard "
+            "finishes, or see slotctl fix",
+            format_slots(&moving).text);
+    return slot_set_is_empty(&disputed) ||
            error_set(&backup->error,
-               "the move of %s hasn't ended, so keys are on two nodes; wait until the reshard "
-               "finishes, or see slotctl fix",
-               format_slots(&moving).text);
+               "the nodes disagree about the owner of %s, which is normal for a moment after a "
+               "failover or a move: try again after slotctl wait ok succeeds, or see slotctl check",
+               format_slots(&disputed).text);
 }
 
 /* A copy of a primary that has lost its data would look like a complete backup. */

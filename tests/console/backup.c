@@ -572,6 +572,20 @@ Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
     cr_expect_not_null(strstr(output, "retrying"), "%s", output);
 }
 
+/* The old primary has forgotten the new one, so it doesn't learn of the failover. */
+Test(console_backup, a_failover_is_not_reported_as_a_reshard, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", at_once);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CLUSTER FORGET %s", node_id(replica));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    cr_expect_eq(
+        slotctl("-p %d backup %s", node_port(replica), folder("b")), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("disagree about the owner") && !slotctl_printed("reshard"), "%s",
+        slotctl_output);
+}
+
 /* --- files --- */
 
 Test(console_backup, import_copies_the_libraries_of_all_primaries)
