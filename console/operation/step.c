@@ -36,7 +36,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_UNPAUSE] = step_command,
     [PLAN_KILL_SCRIPT] = step_command,
     [PLAN_KILL_FUNCTION] = step_command,
-    [PLAN_SAVE] = step_command,
+    [PLAN_SAVE] = step_command_save,
     [PLAN_SET] = step_config,
     [PLAN_TLS_PREPARE] = step_tls,
     [PLAN_TLS_OPEN_PORT] = step_tls,

@@ -96,6 +96,12 @@ struct operation {
         void (*next)(struct operation *operation);
     } libraries;
 
+    struct {
+        int64_t previous; /* the node's rdb_last_save_time before BGSAVE */
+        bool has_begun;   /* the node has accepted BGSAVE */
+        bool is_repeated; /* this is the second attempt */
+    } save;
+
     struct step_parts *parts;   /* owned; see step_parts.c */
     struct step_move *move;     /* owned; of a part, see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
@@ -231,6 +237,7 @@ void step_setup_introduce(
  * the operation instead if that fails, and the peer is about to lose them. */
 void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation));
 void step_command(struct operation *operation);
+void step_command_save(struct operation *operation);
 void step_tls(struct operation *operation);
 void step_login(struct operation *operation);
 void step_sync(struct operation *operation);

@@ -4,7 +4,7 @@
 #include "console/client/reply.h"
 #include "console/operation/step.h"
 
-enum { SAVE_LOOK_MS = 200 };
+enum { SAVE_LOOK_MS = 200, SAVE_AGAIN_MS = 1100 };
 
 static const struct {
     const char *words[2];
@@ -26,12 +26,33 @@ static void step_command_fail(struct operation *operation, int node, const char 
 
 static void step_command_look_at_save(struct operation *operation);
 
-/* A node that was saving already, or rewrites its append-only file, is asked again afterwards:
- * operation->agreed says whether it has begun the save that it was asked for. */
+/* An aborted save leaves rdb_last_bgsave_status at "ok", and Redis counts it in rdb_saves. So only
+ * a new rdb_last_save_time proves success. That time is in seconds, and also stays the same after
+ * two saves within one second, which a second attempt rules out. */
+static void step_command_check_save(struct operation *operation, int node, struct bytes info)
+{
+    struct bytes status;
+    if (!reply_field(info, "rdb_last_bgsave_status", &status) || !bytes_is(status, "ok")) {
+        step_command_fail(operation, node,
+            "it could not save its data; see its log for the reason. Check for a full disk, and "
+            "check the permissions of its directory");
+    } else if (reply_field_number(info, "rdb_last_save_time", -1) != operation->save.previous) {
+        step_done(operation);
+    } else if (operation->save.is_repeated) {
+        step_command_fail(
+            operation, node, "its BGSAVE was aborted, so its data was not saved; see its log");
+    } else {
+        operation->save.is_repeated = true;
+        operation->save.has_begun = false;
+        step_later(operation, SAVE_AGAIN_MS, step_command_look_at_save);
+    }
+}
+
+/* A node that is saving already, or rewrites its append-only file, is asked afterwards. */
 static void step_command_on_persistence(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct bytes info = { 0 }, status;
+    struct bytes info = { 0 };
     if (error != NULL || !reply_text(reply, &info)) {
         step_command_fail(operation, node, error != NULL ? error : "unexpected reply");
     } else if (reply_field_number(info, "rdb_bgsave_in_progress", 0) != 0 ||
@@ -40,14 +61,11 @@ static void step_command_on_persistence(
             step_end_cancelled(operation);
         else
             step_later(operation, SAVE_LOOK_MS, step_command_look_at_save);
-    } else if (!operation->agreed) {
-        step_command(operation);
-    } else if (reply_field(info, "rdb_last_bgsave_status", &status) && bytes_is(status, "ok")) {
-        step_done(operation);
+    } else if (operation->save.has_begun) {
+        step_command_check_save(operation, node, info);
     } else {
-        step_command_fail(operation, node,
-            "it could not save its data; see its log for the reason. Check for a full disk, and "
-            "check the permissions of its directory");
+        operation->save.previous = reply_field_number(info, "rdb_last_save_time", -1);
+        step_command(operation);
     }
 }
 
@@ -55,6 +73,12 @@ static void step_command_look_at_save(struct operation *operation)
 {
     step_ask_words(operation, step_current(operation)->node, step_command_on_persistence, NULL,
         "INFO", "persistence", NULL);
+}
+
+void step_command_save(struct operation *operation)
+{
+    operation->save.has_begun = operation->save.is_repeated = false;
+    step_command_look_at_save(operation);
 }
 
 /* --- all commands --- */
@@ -66,7 +90,7 @@ static void step_command_on_answer(
     bool busy = reply_is_error(reply) &&
                 (strstr(error, "in progress") != NULL || strstr(error, "child process") != NULL);
     if (kind == PLAN_SAVE && (error == NULL || busy)) {
-        operation->agreed = error == NULL;
+        operation->save.has_begun = error == NULL;
         step_command_look_at_save(operation);
     } else if (error == NULL || reply_error_is(reply, step_commands[kind].needless)) {
         step_done(operation);

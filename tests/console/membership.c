@@ -433,3 +433,22 @@ Test(console_membership, a_move_to_an_older_server_is_finished_after_its_upgrade
     cr_assert_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
     node_expect(old[0], "[1, 2]", "MGET {b}old {b}new");
 }
+
+/* The replica would delete its keys, while the primary's RDB file lacks them. */
+Test(console_membership, an_aborted_save_does_not_allow_a_full_sync, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\nsave 3600 1\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    int port = node_port(replica), status;
+    cluster_fill(cluster, "key:", 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes rolling --at %d --full-sync %d true", port, port, port));
+    wait_until(30000, (node_text(primary, "BGSAVE CANCEL"), slotctl_has_ended(pid)));
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(status != 0 && strstr(text, "BGSAVE was aborted") != NULL, "%s", text);
+    node_expect(replica, "1000", "DBSIZE");
+}
