@@ -285,8 +285,11 @@ static void step_end_succeeded(struct operation *operation)
     } else {
         struct buffer summary = { 0 };
         plan_write_summary(&operation->plan, &summary);
-        step_end(operation, OPERATION_SUCCEEDED, "%.*s: done in %s%s%s",
-            (int)(summary.len < 400 ? summary.len : 400), summary.data, age.text, lost, noticed);
+        step_end(operation, OPERATION_SUCCEEDED, "%.*s: done in %s%s%s%s",
+            (int)(summary.len < 400 ? summary.len : 400), summary.data, age.text, lost, noticed,
+            operation->may_keep_files ? ", but FLUSHALL failed, so the node may still have its old "
+                                        "keys on disk: delete its data files before it is restarted"
+                                      : "");
         buffer_free(&summary);
     }
 }

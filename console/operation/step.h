@@ -59,6 +59,7 @@ struct operation {
     /* The longest time that a client's command may have been delayed, in ms; 0 if none was. */
     int64_t held_up;
     int64_t keys_evicted; /* by the targets of its moves */
+    bool may_keep_files;  /* the node that it removes has not confirmed FLUSHALL */
     bool cancelling;
 
     size_t step;

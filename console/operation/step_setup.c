@@ -149,11 +149,13 @@ static void step_setup_replicate(struct operation *operation, const struct plan_
 static void step_setup_on_emptied(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (!reply_is_ok(reply))
+    if (!reply_is_ok(reply)) {
+        operation->may_keep_files = operation->plan.kind == PLAN_REMOVE;
         step_log(operation,
             "%s may still have its old keys on disk: delete its data files before it is restarted "
             "(%s)",
             step_node_name(operation, node), error != NULL ? error : "unexpected reply");
+    }
     step_done(operation);
 }
 

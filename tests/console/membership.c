@@ -452,3 +452,16 @@ Test(console_membership, an_aborted_save_does_not_allow_a_full_sync, VARIANT_TES
     cr_expect(status != 0 && strstr(text, "BGSAVE was aborted") != NULL, "%s", text);
     node_expect(replica, "1000", "DBSIZE");
 }
+
+Test(console_membership, the_result_of_remove_mentions_a_refused_flush, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *replica = cluster->nodes[1];
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    node_expect(replica, "OK", "ACL SETUSER default -flushall");
+    json_t *result =
+        slotctl_json(0, "-p %d --yes remove %d", cluster_first_port(cluster), node_port(replica));
+    cr_expect_not_null(
+        strstr(slotctl_json_text(result, "text"), "FLUSHALL failed"), "%s", slotctl_output);
+    json_decref(result);
+}
