@@ -16,6 +16,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
+#include "console/client/shell_words.h"
 #include "console/model/format.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
@@ -228,8 +229,9 @@ static int import_copy_all(void *context)
                    : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
-            "%s\nDon't switch over: the cluster may be missing writes. To start again, repeat the "
-            "command with --replace. Keys deleted at the source in the meantime will remain here.",
+            "%s\nDon't switch over: the cluster may be missing writes. To start again, run the "
+            "import with --follow --replace. Keys deleted at the source in the meantime will "
+            "remain here.",
             import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,
@@ -239,37 +241,72 @@ static int import_copy_all(void *context)
                         : "");
 }
 
-/* The command for `slotctl resume`, without the password that the source may need, and without
- * --replace: clients may have changed the keys that were copied, and there is no way to tell
- * which. */
+/* Writes this command without --follow and --replace. Returns whether the source has a password,
+ * which is left out. */
+static bool import_write_command(const struct import *import, struct buffer *line)
+{
+    const char *name = import->name, *at = strrchr(name, '@'), *scheme = strstr(name, "://");
+    buffer_append_text(line, "import ");
+    bool secret = scheme != NULL && at != NULL;
+    if (secret) {
+        buffer_printf(line, "%.*s" SECRET_WORDS_PLACEHOLDER, (int)(scheme + 3 - name), name);
+        name = at;
+    }
+    words_quote(line, bytes_of(name));
+    if (import->match != NULL) {
+        buffer_append_text(line, " --match ");
+        words_quote(line, bytes_of(import->match));
+    }
+    if (import->databases.only >= 0)
+        buffer_printf(line, " --from-database %lld", (long long)import->databases.only);
+    buffer_append_text(line, import->room.accepted ? " --accept-loss" : "");
+    return secret;
+}
+
+/* The command for `slotctl resume` has no --replace: clients may have changed the keys that were
+ * copied, and there is no way to tell which. */
 static json_t *import_about(const struct import *import)
 {
     struct buffer line = { 0 };
-    const char *name = import->name, *at = strrchr(name, '@'), *scheme = strstr(name, "://");
     char summary[ADDRESS_TEXT_MAX + 60], from[ADDRESS_TEXT_MAX];
     address_format(from, &import->sources[0]);
     snprintf(
         summary, sizeof summary, "copy about %lld keys from %s", (long long)import->total, from);
-    buffer_append_text(&line, "import ");
-    bool secret = scheme != NULL && at != NULL;
-    if (secret) {
-        buffer_printf(&line, "%.*s" SECRET_WORDS_PLACEHOLDER, (int)(scheme + 3 - name), name);
-        name = at;
-    }
-    words_quote(&line, bytes_of(name));
-    if (import->match != NULL) {
-        buffer_append_text(&line, " --match ");
-        words_quote(&line, bytes_of(import->match));
-    }
-    if (import->databases.only >= 0)
-        buffer_printf(&line, " --from-database %lld", (long long)import->databases.only);
-    if (import->follow)
-        buffer_append_text(&line, " --follow");
-    buffer_append_text(&line, import->room.accepted ? " --accept-loss" : "");
+    bool secret = import_write_command(import, &line);
+    buffer_append_text(&line, import->follow ? " --follow" : "");
     buffer_terminate(&line);
     json_t *about = cli_keys_about(import->cli, "import", summary, line.data);
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
+}
+
+/* Existing keys may be outdated copies from an interrupted import, or may have been written by
+ * clients. Only the user knows which. `slotctl resume` has no --replace, so the commands are shown
+ * in full. */
+static int import_refuse_to_follow(const struct import *import)
+{
+    struct cli *cli = import->cli;
+    struct buffer line = { 0 }, words = { 0 };
+    struct format count;
+    struct client_command program = client_command(cli->client, &cli->options.seed);
+    bool secret = import_write_command(import, &line);
+    buffer_terminate(&line);
+    shell_words_from_line(&words, line.data);
+    buffer_terminate(&words);
+    cli_announce(
+        cli, "if no client has written to this cluster, start over and overwrite its keys:");
+    cli_announce(cli, "  %s%s --follow --replace", program.text, words.data);
+    cli_announce(cli, "to keep their values, which may be outdated, copy only the missing keys:");
+    cli_announce(cli, "  %s%s", program.text, words.data);
+    if (secret)
+        cli_announce(cli, "use your credentials in place of " SECRET_WORDS_PLACEHOLDER);
+    buffer_free(&line);
+    buffer_free(&words);
+    return cli_fail(cli, CLI_PROBLEM,
+        "nothing was written, because this cluster has %s. --follow overwrites and deletes keys "
+        "here when the source does, so it only runs with --replace, and can't be resumed. Keys "
+        "that were deleted at the source since an earlier import will remain here",
+        format_keys(&count, cli->model->keys));
 }
 
 /* The keys are assumed to be of equal size, and spread evenly over the slots. Keys already in the
@@ -299,10 +336,7 @@ static int import_announce(struct import *import)
             "cause",
             SLOT_COUNT - cli->model->served);
     if (import->follow && !import->replace && cli->model->keys > 0)
-        return cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because this cluster has %s. --follow overwrites and deletes "
-            "keys here when the source does; run the import with --replace to allow that",
-            format_keys(&count, cli->model->keys));
+        return import_refuse_to_follow(import);
     cli_announce(cli, "copy %sabout %s from %zu node%s%s",
         import->match == NULL ? "" : "the matching keys among ", format_keys(&count, import->total),
         import->source_count, import->source_count == 1 ? "" : "s",
@@ -376,7 +410,7 @@ const struct cli_command import_command = {
         "Stop its clients first, or use "
         "--follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
-        "resume also continues an import, unless a password was given on the command "
+        "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
         "that clients of the source can't reach are left out, so repair what slotctl check reports "
         "there first.\n"

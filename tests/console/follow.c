@@ -185,6 +185,31 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     node_expect(cluster_owner_of_key(target, "a"), "1", "GET a");
 }
 
+Test(console_follow, resume_prints_the_command_that_starts_over, VARIANT_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    start_single_target();
+    int port = cluster_first_port(target);
+    node_expect(source, "OK", "SET a old");
+    start_import(source, "--match 'a*'");
+    wait_until_following();
+    kill(import, SIGKILL);
+    waitpid(import, NULL, 0);
+    node_expect(source, "OK", "SET a new");
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(
+                  "-p %d import %s --match 'a*' --follow --replace\n", port, node_address(source))),
+        "%s", slotctl_output);
+    node_expect(target->nodes[0], "old", "GET a");
+    start_import(source, "--match 'a*' --replace");
+    wait_until_following();
+    finish_import();
+    node_expect(target->nodes[0], "new", "GET a");
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+}
+
 /* slotctl has the names of the keys and is held up by the cluster. When it continues, the keys are
  * gone, and FLUSHALL is far back in the stream. */
 Test(console_follow, changed_keys_stay_when_a_flush_overtakes_their_copy)
