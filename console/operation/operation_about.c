@@ -238,6 +238,12 @@ static json_t *operation_about_back(const struct plan *plan)
     return lines;
 }
 
+static bool operation_about_moves_only_keys(const struct plan *plan)
+{
+    const struct plan_step *move = plan_find_step(plan, PLAN_MOVE);
+    return move != NULL && move->left_behind;
+}
+
 json_t *operation_about_plan(const struct plan *plan)
 {
     json_t *json = plan_to_json(plan);
@@ -251,6 +257,11 @@ json_t *operation_about_plan(const struct plan *plan)
         struct plan harmless = *plan;
         harmless.eviction = PLAN_EVICTION_REFUSED;
         harmless.replace = false;
+        if (operation_about_moves_only_keys(plan)) {
+            /* After an interruption, the same keys may be reported under another finding. */
+            snprintf(harmless.finding, sizeof harmless.finding, "keys-elsewhere");
+            json_object_set_new(about, "only_keys", json_true());
+        }
         json_object_set_new(about, "identity", operation_about_continue(&harmless));
     } else if (repeats_moves && plan->by != PLAN_BY_LOAD) {
         json_object_set_new(about, "identity", operation_about_continue(plan));
@@ -598,6 +609,8 @@ bool operation_about_is_reached(const json_t *about, const struct model *model)
 {
     size_t i;
     json_t *step;
+    if (json_object_get(about, "only_keys") != NULL)
+        return false;
     json_array_foreach(json_object_get(about, "steps"), i, step)
     {
         if (!operation_about_is_step_reached(about, step, model))

@@ -111,6 +111,29 @@ static void keys_left_behind_go_to_the_owner(void)
 
 TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 
+/* The owner has the slot from the start, so that is no sign that the keys have moved. */
+Test(console_fix, an_unfinished_move_of_keys_left_behind_is_listed, VARIANT_TEST)
+{
+    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    struct cluster *cluster = start_cluster("");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    int port = node_port(owner);
+    unsigned slot = slot_of_key(BYTES("{a}"));
+    leave_key(other, owner, "{a}:left", "value");
+    node_expect(owner, "OK", "CONFIG SET maxmemory 1 maxmemory-policy noeviction");
+    cr_expect_eq(slotctl("-p %d fix keys-elsewhere --yes", port), 1, "%s", slotctl_output);
+    node_expect(other, "OK", "CLUSTER SETSLOT %u STABLE", slot);
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("OOM"), "%s", slotctl_output);
+
+    node_expect(owner, "OK", "CONFIG SET maxmemory 0");
+    node_expect(other, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(owner));
+    cr_expect_eq(slotctl("-p %d fix slots-open --yes", port), 0, "%s", slotctl_output);
+    node_expect(owner, "value", "GET {a}:left");
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+}
+
 /* Other operations could take its other slots. Only the operation itself counts these keys. */
 Test(console_fix, a_node_with_keys_left_behind_keeps_its_highest_slot, LONG_TEST)
 {
