@@ -209,6 +209,19 @@ static void plan_reshard_add_rollbacks(struct reshard *reshard, struct plan *pla
     }
 }
 
+/* An interrupted move may have made the target the owner of some slots already. These don't change
+ * the number of slots of either node. */
+static struct plan_step *plan_reshard_add_move(
+    const struct model *model, int to, int from, const struct slot_set *slots, struct plan *plan)
+{
+    struct slot_set arrived = *slots;
+    slot_set_intersect(&arrived, &model->nodes[to]->slots);
+    int target = plan_add_node(plan, model, to), source = plan_add_node(plan, model, from);
+    plan->nodes[target].slots_after -= slot_set_count(&arrived);
+    plan->nodes[source].slots_after += slot_set_count(&arrived);
+    return plan_add_move(plan, model, to, from, slots);
+}
+
 static void plan_reshard_add_moves(
     const struct model *model, int to, const struct slot_set *set, bool resumed, struct plan *plan)
 {
@@ -219,7 +232,7 @@ static void plan_reshard_add_moves(
                 source != to)
                 slot_set_add(&slots, s);
         if (!slot_set_is_empty(&slots))
-            plan_add_move(plan, model, to, source, &slots)->resumed = resumed;
+            plan_reshard_add_move(model, to, source, &slots, plan)->resumed = resumed;
     }
 }
 

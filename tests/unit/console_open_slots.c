@@ -46,6 +46,20 @@ Test(console_open_slots, are_moved_first_by_the_next_reshard)
     cr_assert_eq(plan_slot_count(&plan), 11);
 }
 
+Test(console_open_slots, that_the_target_owns_already_are_not_counted_twice)
+{
+    char first[120];
+    snprintf(first, sizeof first, "1-5460 [0->-%s]", fake_cluster_id(2));
+    fake_cluster_create(model, first, "0 10923-16383");
+    struct slot_set ranges = { { 0 } };
+    slot_set_add(&ranges, 0);
+    struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
+    cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    cr_assert_eq(plan_slot_count(&plan), 1);
+    for (size_t i = 0; i < plan.node_count; i++)
+        cr_expect_eq(plan.nodes[i].slots_after, plan.nodes[i].slots_before);
+}
+
 /* The keys are at both ends, and clients find them all only while the slot is migrating. */
 Test(console_open_slots, arrive_before_they_move_elsewhere)
 {
