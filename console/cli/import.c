@@ -347,6 +347,8 @@ static int import_announce(struct import *import)
         cli_print(cli, "  %s in other databases\n", format_keys(&count, others));
     if (import->caveat.text[0] != '\0')
         cli_announce(cli, "%s", import->caveat.text);
+    if (import->unreadable.text[0] != '\0')
+        cli_announce(cli, "warning: %s", import->unreadable.text);
     int code = cli_databases_check(&import->databases, cli);
     return code == CLI_DONE ? import_announce_room(import) : code;
 }

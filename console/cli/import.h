@@ -38,6 +38,7 @@ struct import {
     size_t source_count;
     struct node_id named;    /* the node that the user has named, or its primary */
     struct error caveat;     /* for the plan: a replica that could not be checked; or empty */
+    struct error unreadable; /* for the plan: keys that this cluster will refuse; or empty */
     struct buffer owners;    /* owned; text: which of them has which slots */
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */

@@ -334,6 +334,52 @@ static void import_read_keyspace(struct import *import, const char *info)
     }
 }
 
+/* Whether a line of INFO keyspace has this field, such as ",subexpiry=", with a value above 0. */
+static bool import_has_any(const char *info, const char *field)
+{
+    for (const char *at = info; (at = strstr(at, field)) != NULL; at++)
+        if (at[strlen(field)] != '0')
+            return true;
+    return false;
+}
+
+static bool import_has_valkey_format(struct import *import)
+{
+    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("rdb-format") }, value;
+    redisReply *reply = import_ask_optional(import, argv, 3);
+    bool has = reply != NULL && reply->elements == 2 && reply_text(reply->element[1], &value) &&
+               bytes_is(value, "valkey");
+    freeReplyObject(reply);
+    return has;
+}
+
+/* Redis and Valkey serialize hashes with field expiry differently, and count them under different
+ * names in INFO keyspace. slotd reports both names, and writes either format. */
+static void import_check_field_expiry(struct import *import, const char *info)
+{
+    static const char *const formats[] = { "redis", "valkey" };
+    static const char *const writers[] = { "redis 7.4", "valkey 9.0" };
+    const struct model *model = import->cli->model;
+    bool redis = import_has_any(info, ",subexpiry=");
+    bool valkey = import_has_any(info, ",keys_with_volatile_items=");
+    bool slotd = redis && valkey;
+    if (!redis && !valkey)
+        return;
+    int format = slotd ? import_has_valkey_format(import) : valkey;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const char *version = model->nodes[i]->figures.version;
+        char advice[100] = "";
+        if (model->nodes[i]->slot_count == 0 || model_version_reads(version, writers[format]))
+            continue;
+        if (slotd && model_version_reads(version, writers[!format]))
+            snprintf(advice, sizeof advice, " unless you set rdb-format to %s on the source",
+                formats[!format]);
+        error_set(&import->unreadable,
+            "the source has hashes with field expiry, which %s (%s) will refuse%s",
+            finding_node_name(model, i).text, version, advice);
+    }
+}
+
 static void import_read_memory(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("memory") }, info;
@@ -352,8 +398,10 @@ static bool import_count_keys(struct import *import)
         redisReply *reply = import_ask(import, argv, 2);
         if (reply == NULL)
             return false;
-        if (reply_text(reply, &text))
+        if (reply_text(reply, &text)) {
             import_read_keyspace(import, text.data);
+            import_check_field_expiry(import, text.data);
+        }
         freeReplyObject(reply);
         import_read_memory(import);
     }

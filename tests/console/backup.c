@@ -629,6 +629,21 @@ Test(console_backup, import_copies_the_libraries_of_all_primaries)
     node_expect(node, "1", "FCALL both 0");
 }
 
+Test(console_backup, import_warns_of_field_expiry_that_valkey_cannot_read, VARIANT_TEST)
+{
+    struct node *source = node_start("");
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    const char *import =
+        scratch_printf("-p %d import %s", node_port(node_start_owner("")), node_address(source));
+    node_expect(source, "1", "HSETEX hash EX 1000 FIELDS 1 f v");
+    cr_expect_eq(slotctl("%s --dry-run", import), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("will refuse unless you set rdb-format to valkey"), "%s", slotctl_output);
+    node_expect(source, "OK", "CONFIG SET rdb-format valkey");
+    cr_expect_eq(slotctl("%s --yes", import), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("field expiry"), "%s", slotctl_output);
+}
+
 Test(console_backup, full_disk_leaves_nothing_behind)
 {
     const char *disk = small_disk_mount(1000);
