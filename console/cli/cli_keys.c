@@ -391,9 +391,19 @@ static bool cli_keys_check_primaries(
     return true;
 }
 
-/* Finds the slots whose owner has restarted, failed or become a replica since it was noted, or will
- * when it hears that another node of its shard has taken over. False: there are none, or
- * keys->failure is set. A migrated slot counts only if its new owner has restarted. */
+/* Whether a slot's owner `before` has restarted, failed or become a replica since it was noted, or
+ * will when it hears that another node of its shard has taken over. A migrated slot also counts if
+ * its new owner has restarted. */
+static bool cli_keys_may_be_lost(
+    const json_t *primaries, const struct model_node *before, const struct model_node *now)
+{
+    return cli_keys_has_restarted(primaries, before) || cli_keys_has_restarted(primaries, now) ||
+           (now != before &&
+               (before->replica || model_node_is_lost(before) || before->shard == now->shard));
+}
+
+/* Finds the slots whose keys may have been lost since the owners were noted. False: there are none,
+ * or keys->failure is set. */
 static bool cli_keys_find_failovers(
     struct cli_keys *keys, const struct cli_keys_owners *owners, struct slot_set *slots)
 {
@@ -411,11 +421,7 @@ static bool cli_keys_find_failovers(
         if (now == MODEL_NOBODY)
             continue;
         if (before == MODEL_NOBODY ||
-            cli_keys_has_restarted(owners->primaries, model->nodes[before]) ||
-            cli_keys_has_restarted(owners->primaries, model->nodes[now]) ||
-            (now != before &&
-                (model->nodes[before]->replica || model_node_is_lost(model->nodes[before]) ||
-                    model->nodes[before]->shard == model->nodes[now]->shard)))
+            cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]))
             slot_set_add(slots, slot);
         else if (json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL &&
                  now != before)
