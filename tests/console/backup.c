@@ -502,6 +502,45 @@ Test(console_backup, import_loads_functions_again_after_a_restart)
     node_expect(first, "1", "FCALL version 0");
 }
 
+/* The first primary receives its keys, and restarts empty with this configuration and little memory
+ * while the second holds the restore up. So only the repeated writes can fail. */
+static void expect_failure_in_repeat(const char *config, const char *text)
+{
+    enum { KEYS = 400 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    int status;
+    node_text(source, "EVAL %s 0 %d",
+        "for i = 1, ARGV[1] do redis.call('SET', '{b}' .. i, ('x'):rep(20000)) end", KEYS);
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, second));
+    node_expect(source, "OK", "SAVE");
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("output"),
+        scratch_printf("-p %d --yes restore %s", node_port(second), node_path(source, "dump.rdb")));
+    wait_until(30000,
+        node_integer(first, "DBSIZE") == KEYS && node_info_number(second, "blocked_clients") > 0);
+    node_kill(first);
+    node_add_config(first, "%s", config);
+    node_restart(first);
+    node_expect(first, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(first, "used_memory") + 4000000);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("output"), NULL);
+    cr_expect(status != 0 && strstr(output, text) != NULL, "%s", output);
+}
+
+Test(console_backup, keys_that_are_refused_in_a_repeat_are_reported, VARIANT_TEST)
+{
+    expect_failure_in_repeat("rename-command RESTORE \"\"\n", "400 keys refused");
+}
+
+Test(console_backup, evictions_in_a_repeat_are_reported, VARIANT_TEST)
+{
+    expect_failure_in_repeat("maxmemory-policy allkeys-lru\n", "lost to eviction");
+}
+
 /* It isn't known which keys it has written, so all existing keys are kept. */
 static void resumed_import_leaves_newer_writes(void)
 {
