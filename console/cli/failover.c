@@ -32,6 +32,10 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
         arguments->values[FAILOVER_ACCEPT_LOSS] != NULL
             ? plan_failover_lossy(cli->model, node, mode, RECOVERY_OLD_COPY, &plan, &error)
             : plan_failover(cli->model, node, mode, &plan, &error);
+    if (possible && !plan_failover_check_consent(cli->model, &plan, &error)) {
+        plan_free(&plan);
+        possible = false;
+    }
     return possible ? cli_plan_run(cli, &plan) : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
@@ -46,15 +50,16 @@ const struct cli_command failover_command = {
         "JSON documents is refused; with another implementation of JSON, they may "
         "differ. A Valkey replica is refused if it would delete keys in the slots of other "
         "shards.) Use --force if the primary is down and no replica has taken over "
-        "automatically: writes that had not reached the replica are lost. --takeover is "
+        "automatically: writes that had not reached the replica are lost. If the replica was "
+        "disconnected earlier, you also need --accept-loss. --takeover is "
         "the last resort when most primaries are down: there is no vote, so two nodes "
         "may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },
         [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
-            "take over even if keys will be evicted or deleted, if a replica that is down may "
-            "have more keys, or if another shard may then elect an outdated replica" } },
+            "take over even if the replica is outdated, if keys will be evicted or "
+            "deleted, or if another shard may then elect an outdated replica" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

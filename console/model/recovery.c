@@ -392,6 +392,10 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         recovery.disk == RECOVERY_DISK_EMPTY;
+    recovery.needs_consent =
+        recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&
+        !recovery.is_harmless &&
+        (model_node_is_lost(node) || !recovery_is_last_copy(model, recovery.replica));
     return recovery;
 }
 

@@ -51,6 +51,9 @@ struct recovery {
     bool takes_over;
     /* No node can have keys that would be lost if the replica took over now. */
     bool is_harmless;
+    /* The replica lacks more than the last writes, which another node may have. So even a takeover
+     * that the user has asked for requires --accept-loss. */
+    bool needs_consent;
 };
 
 /* replica: the one to take over, or MODEL_NOBODY for the best one. */

@@ -174,6 +174,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->steps[0].copy = (int)recovery.copy;
         plan->steps[0].accepts_loss = accepts_loss && (endangers || recovery.lost_has_more ||
                                                           recovery.evicts || recovery.strays > 0);
+        plan->has_consent = plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
@@ -223,6 +224,22 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
     return plan_failover_make(model, node, mode, least, true, plan, error);
 }
 
+bool plan_failover_check_consent(
+    const struct model *model, const struct plan *plan, struct error *error)
+{
+    if (plan->mode == PLAN_FAILOVER_PLAIN || plan->has_consent)
+        return true;
+    int replica = model_find_id(model, &plan->nodes[plan->steps[0].node].id),
+        primary = plan_primary_of(model, replica);
+    struct recovery recovery = recovery_find(model, primary, replica);
+    return !recovery.needs_consent ||
+           error_set(error, "%s: %s. To proceed anyway, add --accept-loss",
+               recovery_describe_loss(model, primary, &recovery).text,
+               model_node_is_lost(model->nodes[primary])
+                   ? recovery_describe_alternative(model, primary, &recovery).text
+                   : "it is safer to let the replica synchronize first");
+}
+
 /* --- texts --- */
 
 static const char *const plan_failover_mode_texts[] = {
@@ -241,7 +258,7 @@ static void plan_failover_write_command(const struct plan *plan, struct buffer *
 {
     static const char *const options[] = { "", " --force", " --takeover" };
     buffer_printf(out, "failover %s%s%s", plan->nodes[plan->steps[0].node].id.text,
-        options[plan->mode], plan->steps[0].accepts_loss ? " --accept-loss" : "");
+        options[plan->mode], plan->has_consent ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_failover_texts = { "failover", plan_failover_write_summary,

@@ -13,6 +13,10 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
  * that takes over must have regardless. */
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, struct plan *plan, struct error *error);
+/* Fails if the plan needs --accept-loss (see recovery.h), and was made without it. The model is the
+ * one that it was made from. */
+bool plan_failover_check_consent(
+    const struct model *model, const struct plan *plan, struct error *error);
 
 /* Adds a note for each node of the primary's shard that may be unable to replicate from its
  * successor, except for `leaving`, which may be MODEL_NOBODY. All are indexes in the model. */

@@ -478,8 +478,8 @@ static void an_old_replica_replaces_no_newer_keys(void)
         console_path(), port, id, node_address(primary));
     terminal_wait(terminal, FINDING_LIMIT_MS, "Replace it?");
     cr_assert(terminal_shows(terminal, "joins as a primary"), "%s", terminal_screen(terminal));
-    cr_assert_eq(slotctl("-p %d --yes failover %d --force", port, node_port(replica)), 0, "%s",
-        slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes failover %d --force --accept-loss", port, node_port(replica)),
+        0, "%s", slotctl_output);
     terminal_press(terminal, "y Enter");
     terminal_wait(terminal, FINDING_LIMIT_MS, "ended: ");
     cr_expect(terminal_shows(terminal, "nothing was changed"), "%s", terminal_screen(terminal));

@@ -451,6 +451,35 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     cr_expect(node_has_role(behind, "master"));
 }
 
+Test(
+    console_recovery, a_disconnected_replica_is_promoted_only_if_the_loss_is_accepted, VARIANT_TEST)
+{
+    cluster = cluster_start(1, 1, "appendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    const char *failover = scratch_printf("failover %d --takeover", port);
+    node_expect(primary, "OK", "SET first 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    node_expect(primary, "OK", "SET second 2");
+    for (int is_down = 0; is_down < 2; is_down++) {
+        if (is_down)
+            node_kill(primary);
+        cr_assert_eq(slotctl("-p %d --yes %s", port, failover), 1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("has 1 of") && slotctl_printed("more recent writes to") &&
+                      slotctl_printed("add --accept-loss"),
+            "%s", slotctl_output);
+    }
+    struct terminal *terminal = terminal_start(160, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "was last seen");
+    press(terminal, ":", ":");
+    enter(terminal, failover, "Accept the loss");
+    terminal_end(terminal);
+    cr_expect_eq(slotctl("-p %d --yes %s --accept-loss", port, failover), 0, "%s", slotctl_output);
+    cr_expect(node_has_role(replica, "master"));
+}
+
 Test(console_recovery, the_only_node_gets_its_slots_back)
 {
     struct node *node = node_start_owner("%s", "");

@@ -123,14 +123,18 @@ static void expect_no_loss(const struct disk *disk, const struct copy *copy)
     cr_expect_eq(
         recovery_find(model, primary, MODEL_NOBODY).copy, copy->kind, "%s", finding->advice);
     cr_expect_eq(follow(finding->advice, disk, copy), most, "%s", finding->advice);
-    if (plan_repair(model, finding, NULL, &plan, &error)) {
+    bool fixes = plan_repair(model, finding, NULL, &plan, &error);
+    if (fixes) {
         cr_expect_eq(copy->keys, most, "fix doesn't ask: %s", finding->advice);
         plan_free(&plan);
     }
     bool takes_over = plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error);
     cr_expect_eq(takes_over, copy->keys > 0, "%s", finding->advice);
-    if (takes_over)
+    if (takes_over) {
+        cr_expect_eq(plan_failover_check_consent(model, &plan, &error),
+            fixes || copy->kind == RECOVERY_FULL_COPY, "%s", finding->advice);
         plan_free(&plan);
+    }
 }
 
 Test(console_recovery, no_way_loses_what_a_node_still_has)
