@@ -141,14 +141,54 @@ static bool rolling_is_slotd(const char *program)
 }
 
 /* A replica that has skipped commands continues at its offset after a restart, and would then
- * appear to be complete. Only slotd asks for a full sync when it replaces another server.
- * synced: the nodes that will be forced to have one. */
+ * appear to be complete. */
+static int rolling_check_gaps(struct cli *cli, int replica, bool restarts)
+{
+    const struct model *model = cli->model;
+    const struct model_node *node = model->nodes[replica];
+    if (model_node_has_skipped_writes(node) && restarts && rolling_sync_is_needed(model, &node->id))
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
+            "%s; otherwise use slotctl replace",
+            recovery_describe_skipped(model, replica).text, finding_node_name(model, replica).text);
+    if (model_node_has_skipped_writes(node))
+        return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, replica).text,
+            recovery_skipped_advice);
+    if (model_missing_keys(model, node) > 0 && !replica_json_explains_missing_keys(model, replica))
+        return cli_fail(cli, CLI_PROBLEM,
+            "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "
+            "shows how to repair that",
+            finding_node_name(model, replica).text);
+    return CLI_DONE;
+}
+
+/* A module need not be in use, as during an upgrade to a version that comes with one. */
+static int rolling_check_json(struct cli *cli, int replica, int primary, bool prints_notes)
+{
+    const struct model *model = cli->model;
+    const struct model_node *node = model->nodes[replica];
+    enum replica_json json = replica_json_of(model, node);
+    if (json == REPLICA_JSON_SAME)
+        return CLI_DONE;
+    struct finding_text risk = replica_json_describe(model, replica, primary);
+    if (json == REPLICA_JSON_LACKS &&
+        (model->nodes[primary]->figures.json_used || node->figures.has_rejected))
+        return cli_fail(cli, CLI_PROBLEM, "%s; %s", risk.text,
+            replica_json_advise(model, replica, primary).text);
+    if (prints_notes)
+        cli_print(cli, "note: %s\n", risk.text);
+    return CLI_DONE;
+}
+
+/* Checks the replicas that will be restarted, or whose primaries will. Only slotd asks for a full
+ * sync when it replaces another server. synced: the nodes that will be forced to have one. */
 static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes,
     const struct cli_nodes *synced, const char *program, bool prints_notes)
 {
     const struct model *model = cli->model;
     bool to_slotd = rolling_is_slotd(program);
-    for (int r = 0; r < (int)model->node_count; r++) {
+    int code = CLI_DONE;
+    for (int r = 0; r < (int)model->node_count && code == CLI_DONE; r++) {
         const struct model_node *node = model->nodes[r];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool restarts = rolling_includes(nodes, &node->id);
@@ -160,40 +200,18 @@ static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes
                 "a replica could differ from its primary. Copy the data to a new cluster instead: "
                 "slotctl import --follow",
                 finding_node_name(model, primary).text, program);
-        enum replica_json json = replica_json_of(model, node);
         if (to_slotd && restarts && !model_node_is_slotd(node))
             continue;
         if (model_has_surplus(model, node) && !replica_json_is_only_copy(model, r))
             return cli_fail(cli, CLI_PROBLEM, "%s; slotctl check shows how to keep them",
                 recovery_describe_surplus(model, r).text);
-        bool keeps_gaps = json != REPLICA_JSON_LACKS && !rolling_includes(synced, &node->id);
-        if (keeps_gaps && model_node_has_skipped_writes(node) && restarts &&
-            rolling_sync_is_needed(model, &node->id))
-            return cli_fail(cli, CLI_PROBLEM,
-                "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
-                "%s; otherwise use slotctl replace",
-                recovery_describe_skipped(model, r).text, finding_node_name(model, r).text);
-        if (keeps_gaps && model_node_has_skipped_writes(node))
-            return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, r).text,
-                recovery_skipped_advice);
-        if (keeps_gaps && model_missing_keys(model, node) > 0 &&
-            !replica_json_explains_missing_keys(model, r))
-            return cli_fail(cli, CLI_PROBLEM,
-                "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "
-                "shows how to repair that",
-                finding_node_name(model, r).text);
-        if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
-            continue;
-        struct finding_text risk = replica_json_describe(model, r, primary);
-        /* A module need not be in use, as during an upgrade to a version that comes with one. */
-        if (json == REPLICA_JSON_LACKS &&
-            (model->nodes[primary]->figures.json_used || node->figures.has_rejected))
-            return cli_fail(
-                cli, CLI_PROBLEM, "%s; %s", risk.text, replica_json_advise(model, r, primary).text);
-        if (prints_notes)
-            cli_print(cli, "note: %s\n", risk.text);
+        if (replica_json_of(model, node) != REPLICA_JSON_LACKS &&
+            !rolling_includes(synced, &node->id))
+            code = rolling_check_gaps(cli, r, restarts);
+        if (code == CLI_DONE && !(to_slotd && restarts))
+            code = rolling_check_json(cli, r, primary, prints_notes);
     }
-    return CLI_DONE;
+    return code;
 }
 
 /* A primary is a replica by the time it is restarted, so its shard lacks one in either case. */
