@@ -526,6 +526,23 @@ static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
     return CLI_DONE;
 }
 
+/* All nodes answer, so a primary without a replica would stop the command when its turn comes. */
+static int rolling_check_successors(struct cli *cli, const struct cli_nodes *nodes)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct finding_text name = finding_node_name(model, i);
+        if (!node->replica && node->slot_count > 0 && rolling_includes(nodes, &node->id) &&
+            model_best_replica(model, node) == MODEL_NOBODY)
+            return cli_fail(cli, CLI_PROBLEM,
+                "primary %s has no replica that could take over during its restart. Add one with "
+                "slotctl add HOST:PORT --to %s, or name only the other nodes with --at",
+                name.text, name.text);
+    }
+    return CLI_DONE;
+}
+
 /* Leaves out the nodes that already run the program, unless they are `named` by --full-sync, and
  * checks that it can replace the others. */
 static int rolling_prepare_replacement(
@@ -600,6 +617,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         code = rolling_check_disks(cli, &nodes);
     if (code == CLI_DONE)
         code = rolling_check_replicas(cli, &nodes, &named, arguments->values[ROLLING_TO], true);
+    if (code == CLI_DONE)
+        code = rolling_check_successors(cli, &nodes);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);
@@ -633,8 +652,8 @@ const struct cli_command rolling_command = {
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
         "replaced with the node's values. The command must not return before the node has stopped. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
-        "If a node is down at the start, or a replica lacks JSON documents, nothing is run. Other "
-        "users can see the command's "
+        "Nothing is run if a node is down at the start, if one of these primaries has no replica, "
+        "or if a replica lacks JSON documents. Other users can see the command's "
         "arguments while it runs, so pass passwords in its environment. slotctl doesn't store a "
         "password among the arguments, so resume can't continue such a command.\n"
         "With --to, the command must restart the node with that program. Nodes that already run it "

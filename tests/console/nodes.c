@@ -326,6 +326,22 @@ static void rolling_command_meets_only_replicas(void)
 
 TEST_BOTH(console_nodes, rolling_command_meets_only_replicas, VARIANT_TEST)
 
+Test(console_nodes, rolling_runs_nothing_if_a_primary_has_no_replica, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
+    struct node *replica = cluster_add_node(cluster, NULL);
+    int port = cluster_first_port(cluster);
+    const char *touched = scratch_printf("%s/touched", scratch_folder());
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(replica), port), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling touch %s", port, touched), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("%d has no replica", node_port(cluster->nodes[1]))),
+        "%s", slotctl_output);
+    cr_expect_not(file_exists(touched));
+    cr_expect_eq(
+        slotctl("-p %d --dry-run rolling --at %d true", port, port), 0, "%s", slotctl_output);
+}
+
 /* It would wait forever. */
 static void rolling_ends_where_a_replica_cannot_connect(void)
 {
