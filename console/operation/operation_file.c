@@ -85,14 +85,21 @@ static int operation_file_open(int folder, unsigned number, int flags)
     return openat(folder, name, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
-/* Renames a file that can't be read, unless another process has it locked. */
+/* Renames a file that can't be read, unless another process has it locked. `told` describes this
+ * file, or all of them if it already has a text. */
 static void operation_file_set_aside(int folder, unsigned number, struct error *told)
 {
     char name[16], aside[32];
     int fd = operation_file_open(folder, number, O_RDONLY);
     snprintf(name, sizeof name, "%u", number);
     snprintf(aside, sizeof aside, "%u.damaged", number);
-    if ((fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0)
+    bool is_renamed =
+        (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0;
+    if (is_renamed && told->text[0] != '\0')
+        error_set(told,
+            "several operations can't be resumed, because their files are damaged; these were "
+            "saved as operations/*.damaged. If slots were left open, slotctl fix closes them");
+    else if (is_renamed)
         error_set(told,
             "the file of operation %u is damaged, so it can't be resumed; it was saved as "
             "operations/%s. If slots were left open, slotctl fix closes them",
@@ -157,8 +164,9 @@ static int operation_file_compare(const void *a, const void *b)
     return one->number < other->number ? -1 : one->number > other->number;
 }
 
-/* Reads the files of a folder that is locked. Files that can't be read are only counted. */
-static void operation_file_scan(int folder, struct operation_entries *entries)
+/* Reads the files of a folder that is locked. Unless `told` is NULL, those that can't be read are
+ * set aside, and it gets a text about them. */
+static void operation_file_scan(int folder, struct operation_entries *entries, struct error *told)
 {
     int copy = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *files = copy >= 0 ? fdopendir(copy) : NULL;
@@ -178,6 +186,8 @@ static void operation_file_scan(int folder, struct operation_entries *entries)
             entries->items[entries->count++] = entry;
         } else {
             entries->damaged = entry.number;
+            if (told != NULL)
+                operation_file_set_aside(folder, entry.number, told);
         }
         if (fd >= 0)
             close(fd);
@@ -194,7 +204,7 @@ void operation_file_read_all(struct operation_entries *entries)
     *entries = (struct operation_entries){ 0 };
     int folder = operation_file_lock_folder(false, &error);
     if (folder >= 0) {
-        operation_file_scan(folder, entries);
+        operation_file_scan(folder, entries, NULL);
         close(folder);
     }
 }
@@ -338,10 +348,8 @@ enum operation_file_result operation_file_create(
     enum operation_file_result result = OPERATION_FILE_FAILED;
     int folder = operation_file_lock_folder(true, error);
     if (folder >= 0) {
-        operation_file_scan(folder, &entries);
+        operation_file_scan(folder, &entries, damaged);
         unsigned number = entries.highest + 1;
-        if (entries.damaged != 0)
-            operation_file_set_aside(folder, entries.damaged, damaged);
         if (!operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
         else if (operation_file_write(folder, number, about,

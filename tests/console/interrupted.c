@@ -378,6 +378,21 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
     cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "test -e %s/7.damaged", state), 0);
 }
 
+Test(console_interrupted, all_damaged_files_are_set_aside_at_once, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *folder = scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME"));
+    int port = node_port(cluster->nodes[1]);
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s && touch %s/3 %s/5 %s/7", folder,
+                     folder, folder, folder),
+        0);
+    cr_assert_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", port, port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("operations/*.damaged"), "%s", slotctl_output);
+    for (int number = 3; number <= 7; number += 2)
+        cr_expect(file_exists(scratch_printf("%s/%d.damaged", folder, number)), "%d", number);
+}
+
 /* A kill -9 must not leave an empty file under the number of an operation. */
 Test(console_interrupted, files_get_their_number_only_when_they_are_complete)
 {
