@@ -366,7 +366,7 @@ bool aof_files_keep_unread(
     if (files->fd < 0 || !aof_files_find_part(files, part))
         return true;
     snprintf(
-        name, AOF_NAME_MAX + 1, "%s.replaced-%lld", files->dirname, (long long)clock_unix_ms());
+        name, AOF_NAME_MAX + 1, "%.230s.replaced-%lld", files->dirname, (long long)clock_unix_ms());
     if (renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
         return error_set(error,
             "cannot rename the directory %s/%s, whose append-only file was not loaded at startup: "

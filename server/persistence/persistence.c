@@ -22,9 +22,12 @@
 #include "server/sys/memory_usage.h"
 #include "server/sys/periodic.h"
 
+#include "common/crc64.h"
 #include "common/memory.h"
+#include "common/text.h"
 #include <errno.h>
 #include <glob.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,11 +165,29 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 
 /* ---- Loading ---- */
 
+/* What the names of the copies begin with; the caller frees it. A dbfilename that leaves no room
+ * for the rest is shortened. Its checksum then keeps apart the copies of nodes that share a
+ * directory. */
+static char *persistence_copy_prefix(void)
+{
+    enum {
+        PREFIX_MAX = NAME_MAX - (sizeof ".replaced-1700000000000" RDB_FILE_SUFFIX - 1),
+        CHECKSUM_LEN = sizeof "-0123456789abcdef" - 1,
+    };
+    char *path = config_text(CONFIG_DBFILENAME), start[PREFIX_MAX - CHECKSUM_LEN + 1];
+    size_t len = strlen(path);
+    if (len > PREFIX_MAX) {
+        text_print(start, sizeof start, "%s", path);
+        snprintf(path, len + 1, "%s-%016llx", start, (unsigned long long)crc64(0, path, len));
+    }
+    return path;
+}
+
 static void persistence_name_copy(char name[PERSISTENCE_NAME_MAX], int64_t unix_ms)
 {
-    char *path = config_text(CONFIG_DBFILENAME);
-    snprintf(name, PERSISTENCE_NAME_MAX, "%s.replaced-%lld", path, (long long)unix_ms);
-    free(path);
+    char *prefix = persistence_copy_prefix();
+    snprintf(name, PERSISTENCE_NAME_MAX, "%s.replaced-%lld", prefix, (long long)unix_ms);
+    free(prefix);
 }
 
 /* The files of persistence_save_copy whose names end with this glob pattern, oldest first. The
@@ -175,14 +196,14 @@ static glob_t persistence_find_copies(const char *end)
 {
     struct buffer pattern = { 0 };
     glob_t copies = { 0 };
-    char *path = config_text(CONFIG_DBFILENAME);
-    for (const char *at = path; *at; at++)
+    char *prefix = persistence_copy_prefix();
+    for (const char *at = prefix; *at; at++)
         buffer_printf(&pattern, "\\%c", *at);
     buffer_printf(&pattern, ".replaced-%s", end);
     buffer_terminate(&pattern);
     glob(pattern.data, 0, NULL, &copies);
     buffer_free(&pattern);
-    free(path);
+    free(prefix);
     return copies;
 }
 

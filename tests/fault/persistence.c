@@ -1,5 +1,6 @@
 /* What is left on the disk after kill -9, with a full disk, and with damaged files. Acknowledged
  * writes are not lost, and a file that cannot be read is reported in the log. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/raw.h"
@@ -375,6 +376,26 @@ Test(persistence, rdb_file_is_loaded_where_there_is_no_aof_yet)
     cr_assert_eq(unlink(node_path(node, "dump.rdb")), 0);
     node_restart(node);
     node_expect(node, "210", "DBSIZE");
+}
+
+Test(persistence, aof_that_was_not_loaded_is_kept_although_its_directory_has_a_long_name,
+    VARIANT_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server deletes it");
+    struct node *node = node_start("appendonly yes\nappenddirname %0255d\n", 0);
+    write_keys(node, 0, 200);
+    node_stop(node);
+    node_add_config(node, "appendonly no\n");
+    node_restart(node);
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_wait_aof_rewrite(node);
+    const char *kept = strstr(node_log(node), "appenddirname 0");
+    cr_assert_not_null(kept, "%s", node_log(node));
+    node_stop(node);
+    node_add_config(node, "appendonly yes\n%.*s\n", (int)strcspn(kept, "\n"), kept);
+    node_restart(node);
+    node_expect(node, "200", "DBSIZE");
 }
 
 /* Its data may be nowhere else. redis-server deletes the file. */

@@ -834,6 +834,22 @@ Test(last_copy, keys_from_before_a_move_are_leftovers)
         20000, strstr(node_text(source, "INFO cluster"), "cluster_leftover_slots:3300") != NULL);
 }
 
+Test(last_copy, a_copy_is_saved_although_the_file_name_is_long, VARIANT_TEST)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
+                *node = node_start("dbfilename %0240d.rdb\n", 0);
+    node_expect(node, "OK", "SET own 1");
+    node_expect(node, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_info_is(node, "master_link_status", "up"));
+    glob_t copies;
+    cr_assert_eq(glob(node_path(node, "0*.replaced-*[0-9]"), 0, NULL, &copies), 0);
+    node_stop(node);
+    node_add_config(node, "dbfilename %s\n", strrchr(copies.gl_pathv[0], '/') + 1);
+    globfree(&copies);
+    node_restart(node);
+    node_expect(node, "1", "GET own");
+}
+
 Test(last_copy, a_dump_is_kept_if_the_append_only_file_is_outdated)
 {
     struct node *node = node_start("appendonly yes\nsave 3600 1\n");
