@@ -358,6 +358,37 @@ static void suspended_reshard_leaves_a_slot_that_has_moved_elsewhere(void)
 
 TEST_BOTH(console_interrupted, suspended_reshard_leaves_a_slot_that_has_moved_elsewhere)
 
+/* After half of the swap, no shard is on one host any more, but one has no replica. */
+Test(console_interrupted, killed_swap_of_replicas_is_finished, VARIANT_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 1, "bind 127.0.0.1 127.0.0.2\ncluster-allow-replica-migration no\n");
+    struct node *const *primaries = cluster->nodes, *const *replicas = cluster->nodes + 2;
+    const char *seed = scratch_printf("-p %d", cluster_first_port(cluster));
+    for (int n = 1; n < cluster->count; n += 2) { /* the second shard */
+        const char *address = scratch_printf("127.0.0.2:%d@", node_port(cluster->nodes[n]));
+        node_expect(cluster->nodes[n], "OK", "CONFIG SET cluster-announce-ip 127.0.0.2");
+        for (int i = 0; i < cluster->count; i++)
+            wait_until(
+                20000, strstr(node_text(cluster->nodes[i], "CLUSTER NODES"), address) != NULL);
+    }
+    cr_assert_eq(slotctl("%s wait synced", seed), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        node_expect(primaries[i], "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    start(scratch_printf("%s fix one-host --yes", seed));
+    wait_until(20000, node_info_number(replicas[0], "master_port") ==
+                          node_info_number(replicas[1], "master_port"));
+    kill(pid, SIGKILL);
+    finish();
+    for (int i = 0; i < 2; i++)
+        node_expect(primaries[i], "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    cr_assert_eq(slotctl("%s wait synced", seed), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s resume 1 --yes", seed), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        cr_expect_eq(node_info_number(replicas[i], "master_port"), node_port(primaries[!i]), "%s",
+            slotctl_output);
+}
+
 /* An empty file can be left by a power cut, and by earlier versions. */
 Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locked, LONG_TEST)
 {

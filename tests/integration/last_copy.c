@@ -834,6 +834,27 @@ Test(last_copy, keys_from_before_a_move_are_leftovers)
         20000, strstr(node_text(source, "INFO cluster"), "cluster_leftover_slots:3300") != NULL);
 }
 
+/* The source is down when the target takes the slot, so its nodes.conf still lists that slot. */
+Test(
+    last_copy, keys_of_a_slot_that_is_lost_after_a_start_are_leftovers_without_an_aof, VARIANT_TEST)
+{
+    for (int has_aof = 0; has_aof < 2; has_aof++) {
+        struct cluster *cluster =
+            cluster_start(3, 0, "%sappendonly %s\n", long_timeout, has_aof ? "yes" : "no");
+        struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+        node_expect(source, "OK", "SET {b} old"); /* slot 3300 */
+        node_expect(source, "OK", "SAVE");
+        node_expect(source, "OK", "CLUSTER SAVECONFIG");
+        node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(source));
+        node_kill(source);
+        node_expect(target, "OK", "CLUSTER SETSLOT 3300 NODE %s", node_id(target));
+        node_restart(source);
+        wait_until(20000, strstr(cluster_nodes_line(source, source), "[3300-<-") != NULL);
+        const char *info = node_text(source, "INFO cluster");
+        cr_expect_eq(strstr(info, "cluster_leftover_slots:3300") != NULL, !has_aof, "%s", info);
+    }
+}
+
 Test(last_copy, a_copy_is_saved_although_the_file_name_is_long, VARIANT_TEST)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
@@ -868,6 +889,24 @@ Test(last_copy, a_dump_is_kept_if_the_append_only_file_is_outdated)
         node_restart(node);
         cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
     }
+}
+
+/* A newer server may have written it. */
+Test(last_copy, a_newer_dump_is_kept_if_it_cannot_be_read, VARIANT_TEST)
+{
+    static const char unreadable[] = "REDIS0999";
+    struct node *node = node_start("appendonly yes\n");
+    node_expect(node, "OK", "SET old 1");
+    node_stop(node);
+    const char *dump = node_path(node, "dump.rdb");
+    time_t later = time(NULL) + 2; /* file times are coarse */
+    file_write_text(dump, unreadable);
+    cr_assert_eq(utime(dump, &(struct utimbuf){ later, later }), 0);
+    node_restart(node);
+    node_expect(node, "OK", "SAVE");
+    cr_assert_eq(count_copies(node), 1, "%s", node_log(node));
+    const char *copy = scratch_printf("%s.replaced-%lld000", dump, (long long)later);
+    cr_expect_str_eq(file_read(copy, NULL), unreadable);
 }
 
 /* Both hosts were off for an hour. The first time, the file of the primary is complete. */

@@ -204,6 +204,25 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7002 would refuse writes");
 }
 
+/* Only slotd can always send its data without writing a file. */
+Test(console_repairs, a_replica_is_not_moved_if_a_disk_error_may_prevent_the_sync)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7002)];
+    for (size_t i = 0; i < model->node_count; i++)
+        strcpy(model->nodes[i]->figures.version, "slotd 1.0.0");
+    primary->figures.save_failed = true;
+    cr_expect_neq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+    strcpy(primary->figures.version, "redis 7.0.15");
+    cr_expect_eq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+    primary->figures.save_failed = false;
+
+    int first = spare_find_replica(model, primary->shard);
+    cr_assert_neq(first, MODEL_NOBODY);
+    model->nodes[first]->figures.append_failed = true;
+    cr_expect_neq(spare_find_replica(model, primary->shard), first);
+}
+
 /* Another user may be removing it right now. */
 Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
 {
