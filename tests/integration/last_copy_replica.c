@@ -1,0 +1,258 @@
+/* A replica takes over only if it has the data of its shard, and then with all that it has
+ * received. */
+#include "tests/integration/last_copy.h"
+
+#include "tests/support/choice.h"
+#include "tests/support/wait.h"
+#include <unistd.h>
+
+TestSuite(last_copy_replica, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
+
+/* Both have replication offset 0: the primary has never had a replica, and no append-only file. */
+Test(last_copy_replica, new_replica_cannot_take_over_before_it_is_in_sync)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 1\n");
+    struct node *primary = cluster->nodes[0], *empty = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "k", KEYS);
+    cluster_meet_node(cluster, empty);
+    node_expect(empty, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    node_text(empty, "CLUSTER FAILOVER");
+    wait_until(20000, node_info_is(empty, "master_link_status", "up") ||
+                          node_info_is(primary, "master_link_status", "up"));
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
+/* Redis only compares the offsets, so its primary has to refuse. */
+Test(last_copy_replica, new_redis_replica_cannot_take_over_before_it_is_in_sync, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 60\n");
+    struct node *primary = cluster->nodes[0], *empty = cluster_add_node(cluster, "redis-server");
+    cluster_fill(cluster, "k", KEYS);
+    cluster_meet_node(cluster, empty);
+    node_expect(empty, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    for (int i = 0; i < 3; i++)
+        wait_until(20000, cluster_sees(cluster->nodes[i], empty, "slave"));
+    node_expect(empty, "OK", "CLUSTER FAILOVER");
+    wait_until(
+        20000, node_log_has(primary, "Manual failover refused") || node_has_role(empty, "master"));
+    cr_expect(node_has_role(empty, "slave"));
+}
+
+/* Redis keeps its offset through a reset, which deletes its keys. */
+Test(last_copy_replica, redis_replica_cannot_take_over_just_after_a_reset, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(8, 3, 1, "%srepl-ping-replica-period 60\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 60");
+    node_expect(replica, "OK", "CLUSTER RESET");
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->nodes[i] != replica)
+            node_expect(replica, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(cluster->nodes[i]));
+    wait_until(20000, node_info_is(primary, "connected_slaves", "0") &&
+                          strstr(node_text(replica, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(primary, replica, "slave"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000,
+        node_log_has(primary, "Manual failover refused") || node_has_role(replica, "master"));
+    cr_expect(node_has_role(replica, "slave"));
+}
+
+/* The full sync can't succeed, as the primary wants a password that the replica does not have. */
+static struct node *add_replica_that_cannot_sync(struct cluster *cluster, struct node *primary)
+{
+    struct node *replica = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, replica);
+    node_expect(primary, "OK", "ACL SETUSER default >secret -psync -sync");
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-validity-factor 0");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(cluster->nodes[1], replica, "slave") &&
+                          cluster_sees(cluster->nodes[2], replica, "slave"));
+    return replica;
+}
+
+/* A validity factor of 0 means that data is never too old, and not that there may be none. */
+Test(last_copy_replica, replica_that_was_never_in_sync_only_takes_over_by_takeover, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 3000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0];
+    cluster_fill(cluster, "k", KEYS);
+    struct node *empty = add_replica_that_cannot_sync(cluster, primary);
+    cr_expect_eq(node_info_number(empty, "slave_repl_offset"), 0);
+    node_expect(empty, "-ERR This replica has never completed a synchronization with its master.*",
+        "CLUSTER FAILOVER FORCE");
+    node_kill(primary);
+    wait_until(20000, cluster_sees(empty, primary, "fail"));
+    wait_until(20000, node_log_has(empty, "has never completed a synchronization with its master"));
+    node_expect(empty, "-ERR This replica has never completed a synchronization with its master.*",
+        "CLUSTER FAILOVER FORCE");
+    assert_for(1500, !node_has_role(empty, "master"));
+    node_expect(empty, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(empty, "master"));
+}
+
+/* The node with the new ID has as many keys and the same offset, but that proves nothing. */
+Test(last_copy_replica, replica_does_not_synchronize_with_another_node_at_the_address)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    wait_until(20000,
+        node_log_has(replica, "this replica keeps its data") || node_has_role(replica, "master"));
+}
+
+/* Its primary has moved to another shard, and takes it along. The offset that it has is far ahead
+ * of that shard's, but belongs to other data. */
+Test(last_copy_replica, replica_that_follows_its_primary_to_another_shard_does_not_take_over,
+    CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-allow-replica-migration no\n");
+    struct node *stays = cluster->nodes[0], *moves = cluster->nodes[1],
+                *follows = cluster->nodes[3];
+    node_expect(moves, "OK", "SET %s v", cluster_find_key(cluster, moves));
+    node_expect(moves, "OK", "FLUSHALL");
+    wait_until(20000, node_in_sync(follows, moves));
+    node_expect(stays, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(moves, "OK", "CLUSTER FLUSHSLOTS");
+    node_expect(moves, "OK", "CLUSTER REPLICATE %s", node_id(stays));
+    wait_until(20000, node_info_number(follows, "master_port") == node_port(stays));
+    node_expect(follows,
+        "-ERR This replica has never completed a synchronization with its master.*",
+        "CLUSTER FAILOVER FORCE");
+}
+
+/* An operator sends it to another shard by mistake, and back before it has synchronized there. */
+Test(last_copy_replica, replica_that_returns_from_another_shard_still_has_its_data, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
+    const char *id = node_id(primary);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(other));
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(other));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", id);
+    node_launch(primary);
+    wait_until(20000, node_has_role(replica, "master"));
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
+/* What it has on its disk counts, also without the primary. */
+static void restart_without_primary(const char *config, bool has_data)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n%s", config);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    /* Until its restart, so that it is not elected before it has stopped. */
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_stop(replica);
+    node_restart(replica);
+    wait_until(20000, cluster_sees(replica, primary, "fail"));
+    if (!has_data) {
+        node_expect(replica,
+            "-ERR This replica has never completed a synchronization with its master.*",
+            "CLUSTER FAILOVER FORCE");
+        return;
+    }
+    node_text(replica, "CLUSTER FAILOVER FORCE"); /* it may have been elected already */
+    wait_until(20000, node_has_role(replica, "master"));
+    node_restart(primary);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
+Test(last_copy_replica, restarted_replica_takes_over_with_its_append_only_file)
+{
+    restart_without_primary("appendonly yes\n", true);
+}
+
+Test(last_copy_replica, restarted_replica_takes_over_with_its_rdb_file, CASE_TEST)
+{
+    restart_without_primary("save 3600 1\n", true);
+}
+
+Test(last_copy_replica, replica_that_was_restarted_without_its_data_does_not_take_over, CASE_TEST)
+{
+    restart_without_primary("", false);
+}
+
+static void replace_primary_while_paused(void (*fail)(struct node *node))
+{
+    struct cluster *cluster = cluster_start(3, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 60000 WRITE");
+    node_expect(primary, "OK", "SET b last");
+    fail(primary);
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
+}
+
+Test(last_copy_replica, paused_replica_applies_the_last_writes_of_a_killed_primary, CASE_TEST)
+{
+    replace_primary_while_paused(node_kill);
+}
+
+Test(last_copy_replica, paused_replica_applies_the_last_writes_of_a_hung_primary, LONG_TEST)
+{
+    replace_primary_while_paused(node_pause);
+}
+
+/* The other shard has lost its replica before the first one here was attached. */
+Test(last_copy_replica, the_only_synchronized_replica_does_not_migrate, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *added[3];
+    for (int i = 0; i < 3; i++)
+        cluster_meet_node(cluster, added[i] = cluster_add_node(cluster, NULL));
+    bool is_first = strcmp(node_id(added[0]), node_id(added[1])) < 0; /* the lowest ID migrates */
+    struct node *synced = added[!is_first], *empty = added[is_first];
+    cluster_fill(cluster, "k", KEYS);
+    const char *id = node_id(cluster->nodes[1]);
+    wait_until(20000, !strcmp(node_text(added[2], "CLUSTER REPLICATE %s", id), "OK"));
+    wait_until(20000, strstr(cluster_nodes_line(synced, added[2]), "slave") != NULL);
+    node_kill(added[2]);
+    wait_until(20000, strstr(cluster_nodes_line(synced, added[2]), "fail") != NULL);
+    id = node_id(primary);
+    wait_until(20000, !strcmp(node_text(synced, "CLUSTER REPLICATE %s", id), "OK"));
+    wait_until(20000, node_in_sync(synced, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    wait_until(20000, !strcmp(node_text(empty, "CLUSTER REPLICATE %s", id), "OK"));
+    assert_for(8000, node_info_number(synced, "master_port") == node_port(primary));
+}
+
+/* What the primary has done since its start counts, and not what a replica still has. */
+Test(last_copy_replica, replica_that_was_away_does_not_take_over)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(primary, "OK", "FLUSHALL");
+    cluster_fill(cluster, "new", KEYS / 10);
+    int64_t keys = node_integer(primary, "DBSIZE");
+    wait_until(20000, node_info_number(primary, "uptime_in_seconds") > 2);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect(node_has_role(primary, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
