@@ -50,6 +50,7 @@ void import_copy_group(struct import *import, size_t count)
     import_read_values(import, count);
     for (size_t i = 0; i < count; i++) {
         import->keys[i].gone = import->keys[i].value == NULL;
+        import->strays += import->keys[i].gone && import->keys[i].elsewhere && !import->changed;
         if (!import->keys[i].gone) {
             if (import->failure[0] == '\0')
                 import_write_value(import, &import->keys[i]);
@@ -126,6 +127,8 @@ void import_copy_sources(void *context, struct cli_keys *keys)
 {
     struct import *import = context;
     import->written = keys;
+    if (keys->only == NULL)
+        import->strays = 0;
     if (keys->only != NULL && !import_load_functions(import, keys->replace, keys))
         return;
     for (size_t i = 0; i < import->source_count; i++) {
@@ -189,6 +192,17 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
     }
 }
 
+static struct error import_describe_strays(const struct import *import)
+{
+    struct error text;
+    struct format keys;
+    error_set(&text,
+        "%s could not be copied: nodes of the source have such keys in slots that they don't own, "
+        "where clients can't access them. Run slotctl fix on the source, and then import again",
+        format_keys(&keys, import->strays));
+    return text;
+}
+
 static int import_copy_all(void *context)
 {
     struct import *import = context;
@@ -215,6 +229,8 @@ static int import_copy_all(void *context)
         cli_print(cli, "; %s already existed and were skipped: --replace overwrites them",
             format_count(&count, total.existing.count));
     cli_print(cli, "\n");
+    if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
+        cli_announce(cli, "warning: %s", import_describe_strays(import).text);
     if (follow != NULL && import->failure[0] == '\0')
         import_follow_run(follow, &total);
     import_follow_free(follow);
@@ -223,6 +239,8 @@ static int import_copy_all(void *context)
     cli_set(cli, "refused", json_integer(total.refused.count));
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
+    if (import->failure[0] == '\0' && import->strays > 0 && import->refusal.text[0] == '\0')
+        import->refusal = import_describe_strays(import);
     if (import->failure[0] == '\0')
         return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
                    ? CLI_DONE

@@ -45,6 +45,7 @@ struct import {
     struct cli reader;       /* its client is that of the source, for redirects */
     bool moving;             /* keys have left the node that listed them */
     unsigned elsewhere;      /* how many keys another node had */
+    int64_t strays;          /* keys that a scan has listed, but that their slot's owner lacks */
     bool outdated;           /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
     struct cli_database from;   /* that is being read */

@@ -288,6 +288,22 @@ Test(console_backup, restore_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TE
     node_expect(one, "2", "DBSIZE");
 }
 
+Test(console_backup, import_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct node *one = node_start_owner("");
+    const char *import =
+        scratch_printf("-p %d --yes import %s", node_port(one), node_address(cluster->nodes[0]));
+    node_expect(cluster->nodes[0], "OK", "SET {b}own x");
+    leave_key(cluster->nodes[1], cluster->nodes[0], "{b}left", "x");
+    cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("1 key could not be copied"), "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes fix keys-elsewhere", cluster_first_port(cluster)), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("%s", import), 0, "%s", slotctl_output);
+    node_expect(one, "2", "DBSIZE");
+}
+
 /* --- interruptions --- */
 
 /* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
