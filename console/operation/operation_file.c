@@ -249,11 +249,12 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect" };
+    static const char *const inherited[] = { "note", "took_effect", "first_started" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
     };
+    json_object_set(file->state, "first_started", json_object_get(file->state, "started"));
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         if (json_object_get(before, inherited[i]) != NULL)
             json_object_set(file->state, inherited[i], json_object_get(before, inherited[i]));

@@ -266,12 +266,14 @@ void step_held_up(struct operation *operation, int64_t since)
 static void step_end_succeeded(struct operation *operation)
 {
     struct format age, held_up, keys;
-    char noticed[FORMAT_MAX + 30] = "", lost[FORMAT_MAX + 40] = "";
+    char noticed[FORMAT_MAX + 30] = "", lost[FORMAT_MAX + 50] = "";
     int64_t elapsed = client_now() - operation->started - operation->paused_ms;
     format_duration(&age, elapsed);
     if (operation->keys_evicted > 0)
         snprintf(lost, sizeof lost, ", with %s lost to eviction",
             format_keys(&keys, operation->keys_evicted));
+    else if (operation->plan.follows_loss)
+        snprintf(lost, sizeof lost, ", but keys that had moved earlier may be lost");
     if (operation->held_up > 0)
         snprintf(noticed, sizeof noticed, "; clients waited at most %s",
             format_duration(&held_up, operation->held_up));

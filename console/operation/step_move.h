@@ -132,8 +132,10 @@ struct move_count {
     int64_t evicted_before; /* evicted_keys of the target when the move began */
     bool evictions_pending; /* that is known, and the evictions since then aren't reported yet */
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
-    int64_t commands[2]; /* total_commands_processed of target and source */
-    bool is_unknown;     /* their statistics are missing, or were reset */
+    int64_t commands[2];          /* total_commands_processed of target and source */
+    bool is_unknown;              /* their statistics are missing, or were reset */
+    char run_id[NODE_ID_LEN + 1]; /* of the target; empty: not known yet */
+    bool has_restarted;           /* that has changed */
 };
 
 /* Where a batch has failed, if it has. After the last two, the step continues with MIGRATE. */

@@ -4,6 +4,8 @@
  * lost, and the operation doesn't succeed. That happens if the target lost a slot for a moment,
  * which two crossing moves can cause in Redis (step_move_crossing.c).
  *
+ * A target that has restarted has lost its statistics, so nothing can explain a difference.
+ *
  * Most commands delete at most one key, DEL and UNLINK keys of one slot, and only FLUSHALL and the
  * like more. So a few commands can't account for many missing keys or slots. Nodes count commands
  * for all slots together: on a node where clients delete many keys, a loss can hide behind them.
@@ -130,7 +132,14 @@ static void step_count_end(struct operation *operation)
         is_unknown || count->vanished >= count->missing ||
         (count->emptied > 0 && count->emptied + count->vanished >= slot_set_count(&count->fewer));
     count->done = true;
-    if (count->missing > 0 && explained) {
+    if (count->missing > 0 && count->has_restarted) {
+        text_print(move->failure, sizeof move->failure,
+            "%s of %s may be lost: %s restarted during the move, and has that many fewer than %s "
+            "sent",
+            format_keys(&keys, count->missing), format_slots(&count->fewer).text, target, source);
+        move->failing = count->are_lost = true;
+        move->failed_at = move->target;
+    } else if (count->missing > 0 && explained) {
         step_log(operation, "%s has %s key%s fewer than %s sent, in %s: %s", target,
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
             format_slots(&count->fewer).text,
@@ -151,6 +160,15 @@ static void step_count_end(struct operation *operation)
     step_move_begin(operation);
 }
 
+static void step_count_read_run_id(struct move_count *count, struct bytes info)
+{
+    struct bytes id;
+    if (!reply_field(info, "run_id", &id) || id.len != NODE_ID_LEN)
+        return;
+    count->has_restarted |= count->run_id[0] != '\0' && !bytes_is(id, count->run_id);
+    memcpy(count->run_id, id.data, NODE_ID_LEN);
+}
+
 static void step_count_on_info(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -162,6 +180,8 @@ static void step_count_on_info(
         int times = node == operation->move->source ? 2 : 1;
         int64_t evicted = step_count_field(info.data, "\nevicted_keys:");
         count->evicted[node == operation->move->source] += sign * evicted;
+        if (node == operation->move->target)
+            step_count_read_run_id(count, info);
         if (sign < 0 && node == operation->move->target) {
             count->evicted_before = evicted;
             count->evictions_pending = true;
@@ -184,7 +204,8 @@ static void step_count_on_info(
 /* `after`: the move has ended. Then the source matters only if keys are missing. */
 static void step_count_ask_info(struct operation *operation, bool after)
 {
-    static const struct bytes argv[] = { { "INFO", 4 }, { "stats", 5 }, { "commandstats", 12 } };
+    static const struct bytes argv[] = { { "INFO", 4 }, { "server", 6 }, { "stats", 5 },
+        { "commandstats", 12 } };
     struct step_move *move = operation->move;
     const int nodes[] = { move->target, move->source };
     unsigned asked = after && move->count.missing == 0 ? 1 : 2;
@@ -192,7 +213,7 @@ static void step_count_ask_info(struct operation *operation, bool after)
     for (size_t i = 0; i < asked; i++)
         step_ask(operation, nodes[i], STEP_TRIES,
             nodes[i] == move->source ? SOURCE_MS : step_move_request_ms(operation),
-            step_count_on_info, after ? &move->count : NULL, argv, 3);
+            step_count_on_info, after ? &move->count : NULL, argv, 4);
 }
 
 void step_count_begin(struct operation *operation)

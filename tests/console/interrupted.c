@@ -470,6 +470,46 @@ static void keys_that_clients_delete_during_a_reshard_are_no_loss(void)
 
 TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss, VARIANT_TEST)
 
+/* The target saves nothing, and restarts when some keys of the slot have arrived. */
+static void restart_target(bool kills_console)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
+    struct node *target = cluster->nodes[1];
+    const char *path = scratch_printf("%s/restart.out", scratch_folder());
+    int port = cluster_first_port(cluster), status;
+    cluster_fill(cluster, "{06S}", 3000);
+    pid_t reshard = slotctl_start(
+        path, scratch_printf("-p %d --rate 500 --move-method keys reshard --to %d --range 0 --yes",
+                  port, node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    int64_t uptime = node_info_number(target, "uptime_in_seconds");
+    kill(reshard, kills_console ? SIGKILL : SIGSTOP);
+    wait_until(10000, node_info_number(target, "uptime_in_seconds") > uptime + 2);
+    node_kill(target);
+    node_restart(target);
+    cluster_wait_ok(cluster, 20000);
+    kill(reshard, SIGCONT);
+    waitpid(reshard, &status, 0);
+    const char *text = file_read(path, NULL);
+    if (kills_console)
+        cr_expect(slotctl("-p %d resume 1 --yes", port) == 0 &&
+                      slotctl_printed("has restarted since the move began") &&
+                      slotctl_printed("keys that had moved earlier may be lost"),
+            "%s", slotctl_output);
+    else
+        cr_expect(status != 0 && strstr(text, "keys of slot 0 may be lost") != NULL, "%s", text);
+}
+
+Test(console_interrupted, a_move_fails_if_its_target_restarts_without_the_keys, VARIANT_TEST)
+{
+    restart_target(false);
+}
+
+Test(console_interrupted, resume_reports_that_the_target_has_restarted, VARIANT_TEST)
+{
+    restart_target(true);
+}
+
 static int64_t count_keys_in_slot(struct node *node, const char *key)
 {
     return node_integer(node, "CLUSTER COUNTKEYSINSLOT %u", slot_of_key(bytes_of(key)));
