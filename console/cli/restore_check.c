@@ -30,7 +30,7 @@ bool restore_wants(struct restore *restore, const struct restore_file *file,
         return false;
     unsigned slot = slot_of_key(key->name);
     if (file->has_slots && !slot_set_has(&file->slots, slot) && !slot_set_has(&file->open, slot))
-        *counter = &restore->strays;
+        *counter = database->copied ? &restore->strays : NULL;
     else if (key->expiry != RDB_NO_EXPIRY && key->expiry <= restore->now)
         *counter = &restore->expired;
     else

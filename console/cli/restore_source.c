@@ -147,33 +147,51 @@ static bool restore_source_list(
     return true;
 }
 
-/* `moves` is {"SLOT": "NODE ID"}, or NULL. */
-static bool restore_source_add_open(json_t *moves, struct slot_set *open)
+/* Adds the slots of a node's "migrating", which is {"SLOT": "NODE ID"}, that are moving to this ID;
+ * NULL: to any. */
+static bool restore_source_add_migrating(const json_t *node, const char *to, struct slot_set *open)
 {
+    json_t *moves = json_object_get(node, "migrating");
     for (void *at = json_object_iter(moves); at != NULL; at = json_object_iter_next(moves, at)) {
+        const char *target = json_string_value(json_object_iter_value(at));
         uint64_t slot;
-        if (!number_parse_unsigned(bytes_of(json_object_iter_key(at)), &slot) || slot >= SLOT_COUNT)
+        if (target == NULL || !number_parse_unsigned(bytes_of(json_object_iter_key(at)), &slot) ||
+            slot >= SLOT_COUNT)
             return false;
-        slot_set_add(open, (unsigned)slot);
+        if (to == NULL || strcmp(target, to) == 0)
+            slot_set_add(open, (unsigned)slot);
+    }
+    return true;
+}
+
+/* A slot that is only importing doesn't count: no client was sent there, so its keys may be
+ * outdated. */
+static bool restore_source_find_open(
+    const json_t *nodes, const json_t *node, const char *id, struct slot_set *open)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *source = json_array_get(nodes, i);
+        if (!restore_source_add_migrating(source, source == node ? NULL : id, open))
+            return false;
     }
     return true;
 }
 
 /* Finds the file of a primary with owned or open slots, and assigns those slots to the file. */
 static bool restore_source_add_slots(
-    struct restore_source *source, const json_t *node, struct error *error)
+    struct restore_source *source, const json_t *nodes, const json_t *node, struct error *error)
 {
     const char *id = json_string_value(json_object_get(node, "name"));
     const json_t *ranges = json_object_get(node, "slots"), *range;
     struct restore_file *file = NULL;
     struct slot_set open = { 0 };
     size_t i;
-    if (!restore_source_add_open(json_object_get(node, "importing"), &open) ||
-        !restore_source_add_open(json_object_get(node, "migrating"), &open))
+    if (id != NULL && !restore_source_find_open(nodes, node, id, &open))
         return error_set(error, "nodes.json contains invalid slots");
     for (i = 0; i < source->count && id != NULL; i++)
         file = strstr(source->files[i].path, id) != NULL ? &source->files[i] : file;
-    if (id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open)))
+    if (id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open) &&
+                          json_object_get(node, "importing") == NULL))
         return true;
     if (file == NULL)
         return error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
@@ -182,7 +200,8 @@ static bool restore_source_add_slots(
     json_array_foreach(ranges, i, range)
     {
         json_int_t first = json_integer_value(json_array_get(range, 0));
-        json_int_t last = json_integer_value(json_array_get(range, 1));
+        json_int_t last =
+            json_array_size(range) == 1 ? first : json_integer_value(json_array_get(range, 1));
         if (first < 0 || last < first || last >= SLOT_COUNT)
             return error_set(error, "nodes.json contains invalid slots");
         slot_set_add_range(&file->slots, (unsigned)first, (unsigned)last);
@@ -215,7 +234,7 @@ static bool restore_source_read_folder(
               restore_source_read_json(path, "nodes.json", &json, error);
     json_array_foreach(json, i, node)
     {
-        ok = ok && restore_source_add_slots(source, node, error);
+        ok = ok && restore_source_add_slots(source, json, node, error);
     }
     json_decref(json);
     return ok;

@@ -254,6 +254,9 @@ Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
     struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1], *one = node_start_owner("");
     const char *tags[] = { "{b}", "{f}" };
+    cr_assert_eq(
+        slotctl("-p %d reshard --to %d --range 16000 --yes", node_port(owner), node_port(owner)), 0,
+        "%s", slotctl_output); /* nodes.json has [16000] */
     for (int i = 0; i < 2; i++) {
         unsigned slot = slot_of_key(bytes_of(tags[i]));
         node_expect(owner, "OK", "MSET %sstays x %smoves x", tags[i], tags[i]);
@@ -267,6 +270,16 @@ Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
     cr_expect_eq(
         slotctl("-p %d restore %s --yes", node_port(one), folder("cli")), 0, "%s", slotctl_output);
     node_expect(one, "4", "DBSIZE");
+
+    /* The copy in a slot that is only importing may be outdated. */
+    node_expect(owner, "OK", "CLUSTER SETSLOT %u STABLE", slot_of_key(BYTES("{b}")));
+    node_expect(one, "OK", "FLUSHALL");
+    folder_make(folder("half"));
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster backup %s %s", node_address(owner),
+        folder("half"));
+    cr_expect_eq(
+        slotctl("-p %d restore %s --yes", node_port(one), folder("half")), 1, "%s", slotctl_output);
+    node_expect(one, "3", "DBSIZE");
 }
 
 Test(console_backup, restore_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TEST)
