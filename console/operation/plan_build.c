@@ -654,7 +654,7 @@ static void plan_build_note_absent_replicas(
         bool may_delete = version[0] != '\0'
                               ? model_version_deletes_strays_if_promoted(version)
                               : model_node_deletes_strays_if_promoted(model->nodes[target]);
-        if (plan_primary_of(model, n) == target && may_delete &&
+        if (n != target && plan_primary_of(model, n) == target && may_delete &&
             (model_node_is_lost(node) || !node->figures.link_up))
             plan_note(plan,
                 "warning: replica %s may not learn of a move with MIGRATE, because it isn't known "

@@ -114,6 +114,7 @@ Test(console_repairs, no_slots_move_to_a_shard_whose_replica_would_delete_them)
     strcpy(model->nodes[request.to]->figures.version, "valkey 9.1.0");
     model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
     cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    cr_expect_null(strstr(plan.notes, "7001 may not learn"), "%s", plan.notes);
     cr_expect_not_null(strstr(plan.notes, "7004 may not learn of a move"), "%s", plan.notes);
     plan_free(&plan);
 }
