@@ -98,9 +98,10 @@ struct operation {
     } libraries;
 
     struct {
-        int64_t previous; /* the node's rdb_last_save_time before BGSAVE */
-        bool has_begun;   /* the node has accepted BGSAVE */
-        bool is_repeated; /* this is the second attempt */
+        int64_t previous;             /* the node's rdb_last_save_time before BGSAVE */
+        char run_id[NODE_ID_LEN + 1]; /* at that time; a restart changes both */
+        bool has_begun;               /* the node has accepted BGSAVE */
+        bool is_repeated;             /* this is the second attempt */
     } save;
 
     struct step_parts *parts;   /* owned; see step_parts.c */

@@ -3,6 +3,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/operation/step.h"
+#include <stdio.h>
 
 enum { SAVE_LOOK_MS = 200, SAVE_AGAIN_MS = 1100 };
 
@@ -31,11 +32,13 @@ static void step_command_look_at_save(struct operation *operation);
  * two saves within one second, which a second attempt rules out. */
 static void step_command_check_save(struct operation *operation, int node, struct bytes info)
 {
-    struct bytes status;
+    struct bytes status, id;
     if (!reply_field(info, "rdb_last_bgsave_status", &status) || !bytes_is(status, "ok")) {
         step_command_fail(operation, node,
             "it could not save its data; see its log for the reason. Check for a full disk, and "
             "check the permissions of its directory");
+    } else if (!reply_field(info, "run_id", &id) || !bytes_is(id, operation->save.run_id)) {
+        step_command_fail(operation, node, "it has restarted during BGSAVE; run slotctl check");
     } else if (reply_field_number(info, "rdb_last_save_time", -1) != operation->save.previous) {
         step_done(operation);
     } else if (operation->save.is_repeated) {
@@ -64,6 +67,10 @@ static void step_command_on_persistence(
     } else if (operation->save.has_begun) {
         step_command_check_save(operation, node, info);
     } else {
+        struct bytes id = { "", 0 };
+        reply_field(info, "run_id", &id);
+        snprintf(operation->save.run_id, sizeof operation->save.run_id, "%.*s",
+            BYTES_SHOWN(id, NODE_ID_LEN));
         operation->save.previous = reply_field_number(info, "rdb_last_save_time", -1);
         step_command(operation);
     }
@@ -71,8 +78,8 @@ static void step_command_on_persistence(
 
 static void step_command_look_at_save(struct operation *operation)
 {
-    step_ask_words(operation, step_current(operation)->node, step_command_on_persistence, NULL,
-        "INFO", "persistence", NULL);
+    step_ask_words(
+        operation, step_current(operation)->node, step_command_on_persistence, NULL, "INFO", NULL);
 }
 
 void step_command_save(struct operation *operation)
