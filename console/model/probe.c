@@ -429,8 +429,10 @@ static void probe_take_shards(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     struct buffer lost = { 0 };
-    if (answer->error == NULL)
+    if (answer->error == NULL) {
         probe_shards_write(answer->reply, &lost);
+        probe_shards_read_offsets(answer->reply, probe->probing->model);
+    }
     model_shards_add_lost(probe->probing->model, buffer_bytes(&lost));
     if (lost.len > 0)
         probe_record(probe, RECORDING_SHARDS, buffer_bytes(&lost));

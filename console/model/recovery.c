@@ -2,12 +2,14 @@
 
 #include "console/model/capacity.h"
 #include "console/model/replica_json.h"
+#include "console/model/shards.h"
 #include "console/model/takeover.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* An idle primary adds PINGs to its replication stream. */
 enum { PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 };
+enum { FAR_BEHIND_BYTES = 1024 * 1024, FAR_BEHIND_KEYS = 100 };
 
 /* --- what a node has --- */
 
@@ -78,14 +80,25 @@ bool recovery_has_followed(const struct model_node *node, const struct model_nod
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
 }
 
-/* Whether another node of the shard has been seen at a higher offset of the same history. A replica
- * that is still receiving writes may just have been polled earlier. */
+/* Whether a connected replica lacks more than it would if it had just been polled earlier. */
+static bool recovery_is_far_behind(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    int64_t missing = primary->figures.keys - replica->figures.keys;
+    return replica->lag >= FAR_BEHIND_BYTES ||
+           (replica->lag > 0 && missing > FAR_BEHIND_KEYS && missing > primary->figures.keys / 10);
+}
+
+/* Whether another node of the shard has been seen at a higher offset of the same history. */
 static bool recovery_is_behind(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
     if (replica->figures.link_up &&
         (!model_node_is_lost(primary) || replica->figures.link_idle <= 0))
-        return false;
+        return !model_node_is_lost(primary) && recovery_is_far_behind(primary, replica);
+    if (primary->figures_at == 0 &&
+        model_shards_offset(model, &primary->id) > replica->figures.offset + PING_BYTES)
+        return true;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
         if (other->shard == replica->shard && recovery_has_followed(other, replica) &&

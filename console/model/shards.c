@@ -29,6 +29,11 @@ struct lost_member {
     struct node_id lost, other;
 };
 
+struct gossiped_offset {
+    struct node_id node;
+    int64_t offset;
+};
+
 enum { DISSOLVED_KEPT = 64 };
 
 /* A shard that has no nodes any more, and its last primary. */
@@ -42,6 +47,8 @@ struct model_known_shards {
     size_t count, capacity;
     struct lost_member *lost; /* owned */
     size_t lost_count, lost_capacity;
+    struct gossiped_offset *offsets; /* owned */
+    size_t offset_count, offset_capacity;
     unsigned used;                      /* see model_shards_used */
     struct model_shard_number *offered; /* owned; see model_shards_offer; NULL: none */
     size_t offered_count;
@@ -60,6 +67,7 @@ void model_shards_free(struct model_known_shards *known)
         free(known->items[i].members);
     free(known->items);
     free(known->lost);
+    free(known->offsets);
     free(known->offered);
     free(known);
 }
@@ -84,6 +92,24 @@ void model_shards_add_lost(struct model *model, struct bytes lines)
         MEMORY_RESERVE(known->lost, known->lost_capacity, known->lost_count + 1);
         known->lost[known->lost_count++] = member;
     }
+}
+
+void model_shards_add_offset(struct model *model, const struct node_id *id, int64_t offset)
+{
+    struct model_known_shards *known = shards_of(model);
+    if (offset <= model_shards_offset(model, id))
+        return;
+    MEMORY_RESERVE(known->offsets, known->offset_capacity, known->offset_count + 1);
+    known->offsets[known->offset_count++] = (struct gossiped_offset){ *id, offset };
+}
+
+int64_t model_shards_offset(const struct model *model, const struct node_id *id)
+{
+    const struct model_known_shards *known = model->known_shards;
+    for (size_t i = known != NULL ? known->offset_count : 0; i-- > 0;)
+        if (node_id_equal(&known->offsets[i].node, id))
+            return known->offsets[i].offset;
+    return 0;
 }
 
 /* The primary that has taken over from a lost one, or MODEL_NOBODY. */

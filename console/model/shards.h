@@ -14,6 +14,10 @@ void model_shards_sum(struct model *model);
 void model_shards_sample(struct model *model);
 /* Takes what a node has said about the shards of lost nodes, see probe_shards.h. */
 void model_shards_add_lost(struct model *model, struct bytes lines);
+/* Takes the replication offset of a node as another node has last heard it on the bus. */
+void model_shards_add_offset(struct model *model, const struct node_id *id, int64_t offset);
+/* The highest such offset; 0: there is none. */
+int64_t model_shards_offset(const struct model *model, const struct node_id *id);
 /* Copies the letters from another model of the same cluster to a model that knows no shards yet. */
 void model_shards_copy_letters(struct model *model, const struct model *from);
 /* Adds a shard that an earlier console has seen, with its number, to a model that knows no shards

@@ -480,6 +480,40 @@ Test(
     cr_expect(node_has_role(replica, "master"));
 }
 
+/* A frozen replica counts the time without a connection only from when it continues. */
+Test(console_recovery, a_stalled_replica_is_promoted_only_if_the_loss_is_accepted, VARIANT_TEST)
+{
+    cluster = cluster_start(
+        2, 1, "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1],
+                *replica = cluster->nodes[2];
+    const char *failover =
+        scratch_printf("-p %d --yes failover %d --takeover", node_port(other), node_port(replica));
+    node_expect(primary, "OK", "SET {b}first 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
+    cluster_fill(cluster, "{b}", 1000);
+    setenv("XDG_STATE_HOME", scratch_printf("%s/first", scratch_folder()), 1);
+    cr_assert_eq(slotctl("%s", failover), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("add --accept-loss"), "%s", slotctl_output);
+
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(primary, "OK", "SET {b}second 2");
+    const char *offset =
+        scratch_printf("replication-offset, %s,", node_info(primary, "master_repl_offset"));
+    wait_until(20000, strstr(node_text(other, "CLUSTER SHARDS"), offset) != NULL);
+    node_kill(primary);
+    node_resume(replica);
+    setenv("XDG_STATE_HOME", scratch_printf("%s/second", scratch_folder()), 1);
+    wait_until(20000, !cluster_sees(other, replica, "fail") &&
+                          node_info_is(replica, "master_link_status", "down"));
+    cr_assert_eq(slotctl("%s", failover), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("add --accept-loss"), "%s", slotctl_output);
+}
+
 Test(console_recovery, the_only_node_gets_its_slots_back)
 {
     struct node *node = node_start_owner("%s", "");
