@@ -198,8 +198,10 @@ static struct error import_describe_strays(const struct import *import)
     struct format keys;
     error_set(&text,
         "%s could not be copied: nodes of the source have such keys in slots that they don't own, "
-        "where clients can't access them. Run slotctl fix on the source, and then import again",
-        format_keys(&keys, import->strays));
+        "where clients can't access them. Run slotctl fix on the source%s",
+        format_keys(&keys, import->strays),
+        import->follow ? " before you switch over; this import then copies them"
+                       : ", and then import again");
     return text;
 }
 
@@ -218,6 +220,8 @@ static int import_copy_all(void *context)
     else
         import_keep_failure(import, total.failure);
     cli_progress_end(cli);
+    if (import->failure[0] == '\0')
+        import->strays += import_count_hidden_keys(import);
     if (import->failure[0] == '\0')
         import_check_link(import); /* it may have been lost meanwhile */
     cli_set(cli, "stale", json_boolean(import->stale));
@@ -239,7 +243,8 @@ static int import_copy_all(void *context)
     cli_set(cli, "refused", json_integer(total.refused.count));
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
-    if (import->failure[0] == '\0' && import->strays > 0 && import->refusal.text[0] == '\0')
+    if (import->failure[0] == '\0' && import->strays > 0 && !import->follow &&
+        import->refusal.text[0] == '\0')
         import->refusal = import_describe_strays(import);
     if (import->failure[0] == '\0')
         return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
@@ -432,7 +437,8 @@ const struct cli_command import_command = {
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
-        "that clients of the source can't reach are left out, so repair what slotctl check reports "
+        "that clients of the source can't reach are left out and reported, so repair what slotctl "
+        "check finds "
         "there first.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "

@@ -111,6 +111,10 @@ void import_read_functions(struct import *import);
 /* Returns whether keys may have moved between the nodes of the source since the last call. */
 bool import_look_at_moves(struct import *import);
 
+/* Counts the keys of the source that SCAN doesn't list, see model/hidden_keys.h. Nodes that can't
+ * be asked count as having none. */
+int64_t import_count_hidden_keys(struct import *import);
+
 /* --- import_read.c --- */
 
 /* Reads the values and expiries of the first `count` of import->keys from import->source, or from

@@ -8,7 +8,10 @@
 
 #include "console/cli/cli_migrations.h"
 #include "console/client/reply.h"
+#include "console/model/hidden_keys.h"
+#include "console/model/node.h"
 #include "console/model/view.h"
+#include <stdio.h>
 
 static bool import_is_source(const struct import *import, const struct node_id *id)
 {
@@ -56,4 +59,39 @@ bool import_look_at_moves(struct import *import)
     buffer_free(&import->primaries);
     import->primaries = now;
     return !same || !noticed;
+}
+
+/* The transaction keeps other clients' writes out. */
+static int64_t import_count_hidden_at(struct client_node *connection)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, multi = BYTES("MULTI"),
+                 exec = BYTES("EXEC"), info, version;
+    struct model_node node = { 0 };
+    struct hidden_keys hidden;
+    struct error error;
+    redisReply *reply = client_node_ask(connection, argv, 2, 0, &error);
+    if (reply_text(reply, &info) && reply_field(info, "redis_version", &version))
+        snprintf(node.figures.version, sizeof node.figures.version, "redis %.*s",
+            BYTES_SHOWN(version, 16));
+    freeReplyObject(reply);
+    if (!model_node_may_hide_keys(&node))
+        return 0;
+    freeReplyObject(client_node_ask(connection, &multi, 1, 0, &error));
+    for (unsigned i = 0; i < HIDDEN_KEYS_REQUESTS; i++)
+        freeReplyObject(client_node_ask(
+            connection, hidden_keys_requests[i].argv, hidden_keys_requests[i].argc, 0, &error));
+    reply = client_node_ask(connection, &exec, 1, 0, &error);
+    for (unsigned i = 0;
+         reply != NULL && reply->elements == HIDDEN_KEYS_REQUESTS && i < reply->elements; i++)
+        hidden_keys_take(&hidden, i, reply->element[i], &node);
+    freeReplyObject(reply);
+    return node.hidden_keys;
+}
+
+int64_t import_count_hidden_keys(struct import *import)
+{
+    int64_t keys = 0;
+    for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++)
+        keys += import_count_hidden_at(cli_connection(&import->reader, &import->sources[i]));
+    return keys;
 }

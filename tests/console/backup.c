@@ -301,7 +301,7 @@ Test(console_backup, restore_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TE
     node_expect(one, "2", "DBSIZE");
 }
 
-Test(console_backup, import_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TEST)
+static void expect_import_to_report_strays(void)
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
     struct node *one = node_start_owner("");
@@ -311,10 +311,22 @@ Test(console_backup, import_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TES
     leave_key(cluster->nodes[1], cluster->nodes[0], "{b}left", "x");
     cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("1 key could not be copied"), "%s", slotctl_output);
-    cr_assert_eq(slotctl("-p %d --yes fix keys-elsewhere", cluster_first_port(cluster)), 0, "%s",
-        slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes fix keys-hidden slots-open keys-elsewhere",
+                     cluster_first_port(cluster)),
+        0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s", import), 0, "%s", slotctl_output);
     node_expect(one, "2", "DBSIZE");
+}
+
+Test(console_backup, import_fails_if_it_skips_keys_of_foreign_slots, VARIANT_TEST)
+{
+    expect_import_to_report_strays();
+}
+
+Test(console_backup, import_fails_if_the_source_hides_keys, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    expect_import_to_report_strays();
 }
 
 /* --- interruptions --- */
