@@ -41,7 +41,6 @@ struct cluster_config {
     bool allow_replica_migration;
     bool replica_no_failover;
     bool failover_on_disk_failure;
-    bool has_aof;                /* appendonly */
     int replica_validity_factor; /* 0: data is never too old for an election */
     int migration_barrier;       /* replicas that a primary keeps when one of them migrates */
     int64_t replica_ping_period; /* ms; between the PINGs in the replication stream */

@@ -192,10 +192,11 @@ static bool ownership_is_import_of_predecessor(const struct cluster *cluster,
            !slot_set_has(&cluster->slots.leftovers, slot);
 }
 
-/* An RDB file may still have keys that the node has moved away since. */
+/* The files may still have keys that the node has moved away since: an RDB file may be old, and an
+ * append-only file may have been disabled, or have lost its end in a power failure. */
 static bool ownership_may_have_old_keys(const struct cluster *cluster)
 {
-    return cluster->health.starting && !cluster->config.has_aof;
+    return cluster->health.starting;
 }
 
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,

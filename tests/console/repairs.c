@@ -153,10 +153,10 @@ static void damage_all(void)
     }
 }
 
-static void expect_repaired(const char *when)
+static void expect_repaired(const char *when, const char *options)
 {
     int port = cluster_first_port(cluster);
-    cr_assert_eq(slotctl("-p %d fix --yes", port), 0, "%s: %s", when, slotctl_output);
+    cr_assert_eq(slotctl("-p %d fix --yes %s", port, options), 0, "%s: %s", when, slotctl_output);
     const char *said = slotctl_output;
     expect_clean(port);
     for (int d = 0; d < DAMAGES; d++) {
@@ -181,7 +181,7 @@ static void damage_is_repaired_after_failovers(void)
         node_expect(replica, "OK", "CLUSTER FAILOVER");
         wait_until(20000, node_has_role(replica, "master"));
     }
-    expect_repaired("after failovers");
+    expect_repaired("after failovers", "");
 }
 
 TEST_BOTH(console_repairs, damage_is_repaired_after_failovers, LONG_TEST)
@@ -221,7 +221,8 @@ static bool interrupt_fix(const char *options, int signal)
     return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-/* FAULT_ROUNDS=N interrupts it N times, at moments from RANDOM_SEED. */
+/* FAULT_ROUNDS=N interrupts it N times, at moments from RANDOM_SEED. The stray keys of a slotd node
+ * that has restarted are leftovers, which must be merged. */
 static void interrupted_fix_continues(void)
 {
     static const int signals[] = { SIGKILL, SIGINT, SIGKILL, SIGINT, 0 };
@@ -233,11 +234,11 @@ static void interrupted_fix_continues(void)
     srandom(first);
     for (int i = 0; i < (rounds != NULL ? atoi(rounds) : SIGNALS); i++) {
         if (interrupt_fix("", signals[i % SIGNALS]) && rounds != NULL) {
-            expect_repaired(scratch_printf("RANDOM_SEED=%u", first));
+            expect_repaired(scratch_printf("RANDOM_SEED=%u", first), "--merge all");
             damage_all();
         }
     }
-    expect_repaired(scratch_printf("RANDOM_SEED=%u", first));
+    expect_repaired(scratch_printf("RANDOM_SEED=%u", first), "--merge all");
 }
 
 TEST_BOTH(console_repairs, interrupted_fix_continues, LONG_TEST)

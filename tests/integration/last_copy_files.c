@@ -31,8 +31,7 @@ Test(last_copy_files, keys_from_before_a_move_are_leftovers)
 }
 
 /* The source is down when the target takes the slot, so its nodes.conf still lists that slot. */
-Test(last_copy_files, keys_of_a_slot_that_is_lost_after_a_start_are_leftovers_without_an_aof,
-    VARIANT_TEST)
+Test(last_copy_files, keys_of_a_slot_that_is_lost_after_a_start_are_leftovers, VARIANT_TEST)
 {
     for (int has_aof = 0; has_aof < 2; has_aof++) {
         struct cluster *cluster =
@@ -47,7 +46,7 @@ Test(last_copy_files, keys_of_a_slot_that_is_lost_after_a_start_are_leftovers_wi
         node_restart(source);
         wait_until(20000, strstr(cluster_nodes_line(source, source), "[3300-<-") != NULL);
         const char *info = node_text(source, "INFO cluster");
-        cr_expect_eq(strstr(info, "cluster_leftover_slots:3300") != NULL, !has_aof, "%s", info);
+        cr_expect_not_null(strstr(info, "cluster_leftover_slots:3300"), "%s", info);
     }
 }
 
