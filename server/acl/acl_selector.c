@@ -193,20 +193,14 @@ static void acl_selector_set_category(struct acl_selector *selector, unsigned ca
             acl_selector_set_command(selector, id, allow);
 }
 
-/* Finds a command by its full name, such as "config|get"; NULL: there is none. */
+/* Finds a command by its full name, such as "config|get"; NULL: there is none. As in Redis, rules
+ * use the names from before rename-command. */
 static const struct command_entry *acl_selector_find_command(struct bytes name)
 {
-    const char *bar = name.len > 0 ? memchr(name.data, '|', name.len) : NULL;
-    struct bytes words[2] = { name, { NULL, 0 } };
-    const struct command_entry *container;
-    if (!bar)
-        return name.len > 0 ? command_lookup(words, 1, &container) : NULL;
-    words[0].len = (size_t)(bar - name.data);
-    words[1] = acl_selector_skip(name, words[0].len + 1);
-    if (words[0].len == 0)
+    if (name.len == 0)
         return NULL;
-    const struct command_entry *entry = command_lookup(words, 2, &container);
-    return entry && entry->parent ? entry : NULL;
+    const struct command_entry *entry = command_by_original_name(name);
+    return entry != NULL ? entry : command_by_name(name);
 }
 
 static bool acl_selector_refuse_unknown(struct error *error)

@@ -243,5 +243,7 @@ const struct command_entry *command_lookup_original(
 /* The command of this name, as COMMAND INFO writes it: "get" or "config|get". NULL: there is
  * none. */
 const struct command_entry *command_by_name(struct bytes name);
+/* The same by the name that it had before any rename-command. */
+const struct command_entry *command_by_original_name(struct bytes name);
 
 #endif

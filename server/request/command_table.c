@@ -201,3 +201,8 @@ const struct command_entry *command_by_name(struct bytes name)
     entry = command_lookup(words, count, &container);
     return bar && entry && !entry->parent ? NULL : entry;
 }
+
+const struct command_entry *command_by_original_name(struct bytes name)
+{
+    return command_find_original(name.data, name.len);
+}

@@ -100,6 +100,15 @@ Test(config, command_may_be_renamed_twice_and_to_any_name)
     node_expect(node, "-ERR unknown command 'first'*", "first a");
 }
 
+Test(config, acl_rules_use_the_original_names_of_renamed_commands)
+{
+    struct node *node = node_start("rename-command CONFIG hidden\nrename-command KEYS \"\"\n"
+                                   "user app on nopass ~* +@all -keys -config +config|get\n");
+    node_expect(node, "OK", "AUTH app any");
+    node_expect(node, "[maxmemory, 0]", "hidden GET maxmemory");
+    node_expect(node, "-NOPERM*", "hidden SET maxmemory 0");
+}
+
 Test(config, command_line_overrides_redis_conf)
 {
     struct node *node = node_prepare("maxclients 100\n");
