@@ -83,6 +83,7 @@ struct cli {
         *harmless; /* owned; names of Redis commands that needn't be confirmed, as far as known */
     const struct cli_command *command; /* the running one */
     bool operating;                    /* a plan is running */
+    bool follows_loss;              /* the last plans have succeeded, but see plan.follows_loss */
     struct operation_file *file;    /* of a command with several plans; NULL: each gets its own */
     struct connections connections; /* see cli_connection */
 };

@@ -492,7 +492,7 @@ static void restart_target(bool kills_console)
     waitpid(reshard, &status, 0);
     const char *text = file_read(path, NULL);
     if (kills_console)
-        cr_expect(slotctl("-p %d resume 1 --yes", port) == 0 &&
+        cr_expect(slotctl("-p %d resume 1 --yes", port) == 1 &&
                       slotctl_printed("has restarted since the move began") &&
                       slotctl_printed("keys that had moved earlier may be lost"),
             "%s", slotctl_output);
