@@ -177,7 +177,7 @@ static bool restore_source_find_open(
     return true;
 }
 
-/* Finds the file of a primary with owned or open slots, and assigns those slots to the file. */
+/* Finds the file of a node, and assigns its owned and open slots to the file. */
 static bool restore_source_add_slots(
     struct restore_source *source, const json_t *nodes, const json_t *node, struct error *error)
 {
@@ -190,11 +190,13 @@ static bool restore_source_add_slots(
         return error_set(error, "nodes.json contains invalid slots");
     for (i = 0; i < source->count && id != NULL; i++)
         file = strstr(source->files[i].path, id) != NULL ? &source->files[i] : file;
-    if (id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open) &&
-                          json_object_get(node, "importing") == NULL))
-        return true;
+    /* redis-cli copies only primaries, so the file of a replica is from an earlier backup. */
+    bool is_replica = json_is_string(json_object_get(node, "replicate"));
+    if (is_replica)
+        open = (struct slot_set){ 0 };
     if (file == NULL)
-        return error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
+        return id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open)) ||
+               error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
     file->has_slots = true;
     file->open = open;
     json_array_foreach(ranges, i, range)

@@ -251,7 +251,7 @@ TEST_BOTH(console_backup, existing_keys_are_not_overwritten)
 /* The keys of an open slot are in two files. */
 Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct cluster *cluster = cluster_start(2, 1, "%s", at_once); /* replicas know of moves, too */
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1], *one = node_start_owner("");
     const char *tags[] = { "{b}", "{f}" };
     cr_assert_eq(
