@@ -220,7 +220,7 @@ static int import_copy_all(void *context)
     else
         import_keep_failure(import, total.failure);
     cli_progress_end(cli);
-    if (import->failure[0] == '\0')
+    if (import->failure[0] == '\0' && import->match == NULL)
         import->strays += import_count_hidden_keys(import);
     if (import->failure[0] == '\0')
         import_check_link(import); /* it may have been lost meanwhile */
@@ -237,6 +237,11 @@ static int import_copy_all(void *context)
         cli_announce(cli, "warning: %s", import_describe_strays(import).text);
     if (follow != NULL && import->failure[0] == '\0')
         import_follow_run(follow, &total);
+    if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
+        cli_announce(cli,
+            "warning: unless you have repaired the source meanwhile, the cluster lacks the %s that "
+            "clients of the source couldn't access",
+            format_keys(&count, import->strays));
     import_follow_free(follow);
     if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
@@ -437,8 +442,8 @@ const struct cli_command import_command = {
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
-        "that clients of the source can't reach are left out and reported, so repair what slotctl "
-        "check finds "
+        "that clients of the source can't reach are left out, and can't always be counted, so "
+        "repair what slotctl check finds "
         "there first.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "
