@@ -76,6 +76,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(object, "identity");
     json_object_del(object, "empties");
     json_object_del(object, "only_keys");
+    json_object_del(object, "without_aof");
     json_decref(state);
     return object;
 }

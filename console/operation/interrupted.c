@@ -92,37 +92,28 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
     operation_file_free_all(&entries);
 }
 
-static bool interrupted_moves_to(const struct operation_entry *entry, const struct node_id *id)
+/* uptime_in_seconds is the difference of two whole seconds, so it may be almost one too low. */
+static bool interrupted_has_restarted(
+    const struct operation_entry *entry, const struct model_node *node)
 {
-    size_t i;
-    json_t *step;
-    json_array_foreach(json_object_get(entry->about, "steps"), i, step)
-    {
-        const char *name = json_string_value(json_object_get(step, "step"));
-        const char *node = json_string_value(json_object_get(step, "node"));
-        if (name != NULL && node != NULL && strcmp(name, "move") == 0 &&
-            strcmp(node, id->text) == 0)
-            return true;
-    }
-    return false;
+    const json_t *began = json_object_get(entry->state, "first_started");
+    int64_t started =
+        client_wall_clock() - (client_now() - node->figures_at) - (node->figures.uptime + 1) * 1000;
+    return json_object_get(json_object_get(entry->about, "without_aof"), node->id.text) != NULL &&
+           !node->replica && finding_has_figures(node) && json_integer_value(began) < started;
 }
 
-/* uptime_in_seconds is the difference of two whole seconds, so it may be almost one too low. */
-bool interrupted_target_has_restarted(const struct model *model, int node)
+int interrupted_find_restarted(const struct model *model)
 {
-    const struct model_node *target = model->nodes[node];
-    int64_t started = client_wall_clock() - (client_now() - target->figures_at) -
-                      (target->figures.uptime + 1) * 1000;
     struct operation_entries entries;
-    bool has_restarted = false;
+    int found = MODEL_NOBODY;
     operation_file_read_all(&entries);
-    for (size_t i = 0; i < entries.count && target->figures_at != 0; i++) {
-        const json_t *began = json_object_get(entries.items[i].state, "first_started");
-        has_restarted |= began != NULL && json_integer_value(began) < started &&
-                         interrupted_moves_to(&entries.items[i], &target->id);
-    }
+    for (size_t i = 0; i < entries.count; i++)
+        for (int n = 0; n < (int)model->node_count; n++)
+            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]))
+                found = n;
     operation_file_free_all(&entries);
-    return has_restarted;
+    return found;
 }
 
 bool interrupted_was_killed(const struct operation_entry *entry)

@@ -16,8 +16,9 @@ bool interrupted_was_killed(const struct operation_entry *entry);
 /* If any of them was killed: writes a line about the last one, with the command that resumes it. No
  * newline. */
 bool interrupted_write_hint(const struct model *model, struct buffer *out);
-/* Whether the node has restarted since an unfinished operation began to move slots to it. */
-bool interrupted_target_has_restarted(const struct model *model, int node);
+/* A primary that has restarted since an unfinished operation began to move slots from or to it, and
+ * had no append-only file then; or MODEL_NOBODY. */
+int interrupted_find_restarted(const struct model *model);
 /* From now on, interrupted reshards and rebalances continue with the node that replaces another. */
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 

@@ -244,6 +244,15 @@ static bool operation_about_moves_only_keys(const struct plan *plan)
     return move != NULL && move->left_behind;
 }
 
+static json_t *operation_about_without_aof(const struct plan *plan)
+{
+    json_t *nodes = json_object();
+    for (int i = 0; i < (int)plan->node_count; i++)
+        if (plan_risks_restart(plan, i))
+            json_object_set_new(nodes, plan->nodes[i].id.text, json_true());
+    return nodes;
+}
+
 json_t *operation_about_plan(const struct plan *plan)
 {
     json_t *json = plan_to_json(plan);
@@ -267,6 +276,7 @@ json_t *operation_about_plan(const struct plan *plan)
         json_object_set_new(about, "identity", operation_about_continue(plan));
     }
     json_object_set_new(about, "empties", operation_about_empties(plan));
+    json_object_set_new(about, "without_aof", operation_about_without_aof(plan));
     operation_about_add_work(about, plan);
     return about;
 }

@@ -11,7 +11,8 @@
  * role or membership it relies on. "empties" is {ID: true} for the primaries that give away all
  * their slots. Where the same request can lead to different commands, "identity" replaces
  * "continue" in the comparison of two operations. "only_keys" marks a repair that moves keys to the
- * owner of their slots, so that the slots don't show whether it is finished. */
+ * owner of their slots, so that the slots don't show whether it is finished. "without_aof" is
+ * {ID: true} for the nodes of plan_risks_restart. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H
 #define CONSOLE_OPERATION_OPERATION_ABOUT_H
 

@@ -40,6 +40,16 @@ void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
             slot_set_add_all(slots, plan->steps[i].slots);
 }
 
+bool plan_risks_restart(const struct plan *plan, int node)
+{
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind == PLAN_MOVE && (step->node == node || step->peer == node))
+            return plan->nodes[node].lacks_aof;
+    }
+    return false;
+}
+
 struct slot_set plan_leaving_slots(const struct plan *plan, int node)
 {
     struct slot_set slots = { { 0 } };

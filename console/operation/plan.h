@@ -37,11 +37,13 @@ enum plan_eviction { PLAN_EVICTION_IF_CONFIRMED, PLAN_EVICTION_ACCEPTED, PLAN_EV
 /* A node as the plan names it. */
 struct plan_node {
     struct node_id id;
-    struct address address;   /* where the console connects to it */
-    struct address announced; /* where other nodes do */
-    char name[64];            /* short, see model_node_name */
-    char letter[4];           /* of its shard; empty: none */
+    struct address address;       /* where the console connects to it */
+    struct address announced;     /* where other nodes do */
+    char name[64];                /* short, see model_node_name */
+    char letter[4];               /* of its shard; empty: none */
+    char run_id[NODE_ID_LEN + 1]; /* empty: not known */
     bool primary;
+    bool lacks_aof;                             /* so it may lose keys in a restart */
     bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
@@ -292,6 +294,8 @@ const char *plan_measure_name(enum plan_measure measure);
 
 /* Slots that move, their keys and bytes; -1: not known. */
 void plan_moved_slots(const struct plan *plan, struct slot_set *slots);
+/* Whether keys move from or to this node of the plan, and a restart could lose them. */
+bool plan_risks_restart(const struct plan *plan, int node);
 /* The slots that a node of the plan gives away. */
 struct slot_set plan_leaving_slots(const struct plan *plan, int node);
 unsigned plan_slot_count(const struct plan *plan);

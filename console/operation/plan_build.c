@@ -14,6 +14,7 @@
 #include "console/model/poll.h"
 #include "console/model/recovery_text.h"
 #include "console/model/spare.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/plan_method.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -30,6 +31,8 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     *node =
         (struct plan_node){ .id = from->id, .address = from->address, .primary = !from->replica };
     node->keeps_unclaimed_slots = model_node_keeps_unclaimed_slots(from);
+    node->lacks_aof = from->figures_at != 0 && model_node_saving(from) != MODEL_SAVES_AOF;
+    memcpy(node->run_id, from->run_id, sizeof node->run_id);
     node->announced = from->announced;
     if (from->announced.ip[0] == '\0') { /* it has met no node, and knows only its ports */
         node->announced = from->address;
@@ -664,8 +667,22 @@ static void plan_build_note_absent_replicas(
     }
 }
 
+/* Nothing records how many keys an interrupted operation had moved. */
+static void plan_build_note_restart(struct plan *plan, const struct model *model)
+{
+    int node = interrupted_find_restarted(model);
+    if (node == MODEL_NOBODY)
+        return;
+    plan->follows_loss = true;
+    plan_note(plan,
+        "warning: %s has restarted during an unfinished move of slots, and had no append-only "
+        "file, so it may have lost keys in any of its slots",
+        finding_node_name(model, node).text);
+}
+
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
+    plan_build_note_restart(plan, model);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);

@@ -5,7 +5,6 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
-#include "console/operation/interrupted.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_text.h"
@@ -271,21 +270,6 @@ static void plan_reshard_note_lost_keys(struct plan *plan, const struct model *m
         format_slots(&slots).text);
 }
 
-/* Nothing records how many keys an interrupted move had sent. */
-static void plan_reshard_note_restart(const struct reshard *reshard, struct plan *plan)
-{
-    const struct model *model = reshard->model;
-    if (slot_set_is_empty(&reshard->resumed) ||
-        model_node_saving(model->nodes[reshard->to]) == MODEL_SAVES_AOF ||
-        !interrupted_target_has_restarted(model, reshard->to))
-        return;
-    plan->follows_loss = true;
-    plan_note(plan,
-        "warning: %s has restarted since the move began, and has no append-only file. Any keys "
-        "that had arrived since its last save may be lost",
-        finding_node_name(model, reshard->to).text);
-}
-
 static bool plan_reshard_choose(struct reshard *reshard, struct error *error)
 {
     const struct plan_reshard_request *request = reshard->request;
@@ -319,7 +303,6 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     if (plan->step_count == 0)
         plan_add_node(plan, model, reshard.to);
     plan_reshard_note_lost_keys(plan, model);
-    plan_reshard_note_restart(&reshard, plan);
     plan_finish_moves(plan, model);
     return plan_check_moves(plan, model, error);
 }

@@ -273,7 +273,7 @@ static void step_end_succeeded(struct operation *operation)
         snprintf(lost, sizeof lost, ", with %s lost to eviction",
             format_keys(&keys, operation->keys_evicted));
     else if (operation->plan.follows_loss)
-        snprintf(lost, sizeof lost, ", but keys that had moved earlier may be lost");
+        snprintf(lost, sizeof lost, ", but keys may have been lost earlier");
     if (operation->held_up > 0)
         snprintf(noticed, sizeof noticed, "; clients waited at most %s",
             format_duration(&held_up, operation->held_up));

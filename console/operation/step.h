@@ -58,8 +58,9 @@ struct operation {
     int64_t migrate_at;  /* when the running MIGRATE was sent */
     /* The longest time that a client's command may have been delayed, in ms; 0 if none was. */
     int64_t held_up;
-    int64_t keys_evicted; /* by the targets of its moves */
-    bool may_keep_files;  /* the node that it removes has not confirmed FLUSHALL */
+    int64_t keys_evicted;              /* by the targets of its moves */
+    const struct plan_node *restarted; /* a node that may have lost keys in a restart; or NULL */
+    bool may_keep_files;               /* the node that it removes has not confirmed FLUSHALL */
     bool cancelling;
 
     size_t step;

@@ -329,6 +329,8 @@ bool step_count_is_done(struct operation *operation);
  * logs them and adds them to the whole, and then calls `next` with the whole. False: there is
  * nothing to ask, and `next` isn't called. Asks at most once for each part. */
 bool step_count_ask_evictions(struct operation *part, void (*next)(struct operation *whole));
+/* Sets whole->restarted if the node has another run ID than in the plan, see plan_risks_restart. */
+void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id);
 void step_count_free(struct move_count *count);
 
 /* --- step_move_databases.c --- */

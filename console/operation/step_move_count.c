@@ -160,10 +160,23 @@ static void step_count_end(struct operation *operation)
     step_move_begin(operation);
 }
 
-static void step_count_read_run_id(struct move_count *count, struct bytes info)
+void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id)
 {
+    struct operation *whole = operation->whole;
+    const struct plan_node *planned = &whole->plan.nodes[node];
+    if (planned->run_id[0] != '\0' && run_id.len > 0 && !bytes_is(run_id, planned->run_id) &&
+        plan_risks_restart(&whole->plan, node))
+        whole->restarted = planned;
+}
+
+static void step_count_read_run_id(struct operation *operation, int node, struct bytes info)
+{
+    struct move_count *count = &operation->move->count;
     struct bytes id;
     if (!reply_field(info, "run_id", &id) || id.len != NODE_ID_LEN)
+        return;
+    step_count_check_run_id(operation, node, id);
+    if (node != operation->move->target)
         return;
     count->has_restarted |= count->run_id[0] != '\0' && !bytes_is(id, count->run_id);
     memcpy(count->run_id, id.data, NODE_ID_LEN);
@@ -180,8 +193,7 @@ static void step_count_on_info(
         int times = node == operation->move->source ? 2 : 1;
         int64_t evicted = step_count_field(info.data, "\nevicted_keys:");
         count->evicted[node == operation->move->source] += sign * evicted;
-        if (node == operation->move->target)
-            step_count_read_run_id(count, info);
+        step_count_read_run_id(operation, node, info);
         if (sign < 0 && node == operation->move->target) {
             count->evicted_before = evicted;
             count->evictions_pending = true;
@@ -201,14 +213,16 @@ static void step_count_on_info(
         step_count_end(operation);
 }
 
-/* `after`: the move has ended. Then the source matters only if keys are missing. */
+/* `after`: the move has ended. Then the source matters only if keys are missing, or if it may have
+ * lost some in a restart. */
 static void step_count_ask_info(struct operation *operation, bool after)
 {
     static const struct bytes argv[] = { { "INFO", 4 }, { "server", 6 }, { "stats", 5 },
         { "commandstats", 12 } };
     struct step_move *move = operation->move;
     const int nodes[] = { move->target, move->source };
-    unsigned asked = after && move->count.missing == 0 ? 1 : 2;
+    unsigned asked =
+        after && move->count.missing == 0 && !operation->plan.nodes[move->source].lacks_aof ? 1 : 2;
     move->count.waiting = after ? asked : 0;
     for (size_t i = 0; i < asked; i++)
         step_ask(operation, nodes[i], STEP_TRIES,

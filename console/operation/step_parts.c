@@ -10,6 +10,7 @@
 #include "common/text.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
+#include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/operation/step_move.h"
 #include <stdlib.h>
@@ -120,6 +121,43 @@ static struct finding_text step_parts_describe_evictions(const struct operation 
     return text;
 }
 
+/* The end of the report's text; empty unless a node may have lost keys in a restart. Nodes that
+ * aren't moving slots right now are known only from the model. */
+static struct finding_text step_parts_describe_restart(struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)operation->plan.node_count; i++) {
+        int node = model_find_id(model, &operation->plan.nodes[i].id);
+        if (node != MODEL_NOBODY && !model->nodes[node]->replica)
+            step_count_check_run_id(operation, i, bytes_of(model->nodes[node]->run_id));
+    }
+    if (operation->restarted != NULL)
+        text_print(text.text, sizeof text.text,
+            "; %s has restarted and has no append-only file, so it may have lost keys in any of "
+            "its slots",
+            operation->restarted->name);
+    return text;
+}
+
+static void step_parts_advise_check(struct operation *operation, int entry)
+{
+    text_print(operation->report.resume, sizeof operation->report.resume, "%s check",
+        step_command_line(operation, entry).text);
+}
+
+/* All moves of the group have succeeded. */
+static void step_parts_end_restarted(struct operation *operation, const char *restart)
+{
+    int entry = step_current(operation)->node;
+    if (operation->slots_done == operation->slots_total)
+        step_parts_advise_check(operation, entry);
+    else
+        step_write_resume(operation, entry);
+    step_end(operation, OPERATION_FAILED, "%u of %u slots were moved%s%s", operation->slots_done,
+        operation->slots_total, restart, step_parts_describe_evictions(operation).text);
+}
+
 static void step_parts_end_failed(struct operation *operation, const struct operation *part)
 {
     const struct step_move *move = part->move;
@@ -127,12 +165,11 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
     if (move->failing || operation->parts->count > 1)
         step_parts_write_state(operation);
     if (move->count.are_lost && operation->slots_done == operation->slots_total)
-        text_print(operation->report.resume, sizeof operation->report.resume, "%s check",
-            step_command_line(operation, entry).text); /* nothing is left to resume */
+        step_parts_advise_check(operation, entry); /* nothing is left to resume */
     else
         step_write_resume(operation, entry);
-    step_end(operation, OPERATION_FAILED, "%s%s", part->report.text,
-        step_parts_describe_evictions(operation).text);
+    step_end(operation, OPERATION_FAILED, "%s%s%s", part->report.text,
+        step_parts_describe_restart(operation).text, step_parts_describe_evictions(operation).text);
 }
 
 static void step_parts_end_cancelled(struct operation *operation)
@@ -240,10 +277,13 @@ static void step_parts_continue(struct operation *operation)
     for (size_t i = 0; i < parts->count; i++)
         if (step_count_ask_evictions(parts->list[i], step_parts_continue))
             return;
+    struct finding_text restart = step_parts_describe_restart(operation);
     if (parts->failed != NULL) {
         step_parts_end_failed(operation, parts->failed);
     } else if (any_waits || parts->count > 0) {
         step_parts_end_cancelled(operation);
+    } else if (restart.text[0] != '\0') {
+        step_parts_end_restarted(operation, restart.text);
     } else {
         operation->step = parts->end - 1;
         operation->parts = NULL;

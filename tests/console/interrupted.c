@@ -470,44 +470,50 @@ static void keys_that_clients_delete_during_a_reshard_are_no_loss(void)
 
 TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss, VARIANT_TEST)
 
-/* The target saves nothing, and restarts when some keys of the slot have arrived. */
-static void restart_target(bool kills_console)
+/* A node that saves nothing restarts when some keys have arrived at the target, node 1. Meanwhile,
+ * slotctl is stopped, or has been ended by the signal. */
+static void expect_restart_to_be_reported(
+    int node, const char *method, int signal, const char *text)
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
     struct node *target = cluster->nodes[1];
     const char *path = scratch_printf("%s/restart.out", scratch_folder());
     int port = cluster_first_port(cluster), status;
-    cluster_fill(cluster, "{06S}", 3000);
-    pid_t reshard = slotctl_start(
-        path, scratch_printf("-p %d --rate 500 --move-method keys reshard --to %d --range 0 --yes",
-                  port, node_port(target)));
-    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    cluster_fill(cluster, "key:", 20000);
+    pid_t reshard = slotctl_start(path,
+        scratch_printf("-p %d --rate 500 --move-method %s reshard --to %d --range 0-2000 --yes",
+            port, method, node_port(target)));
+    int64_t keys = node_integer(target, "DBSIZE");
+    wait_until(30000, node_integer(target, "DBSIZE") > keys + 100);
     int64_t uptime = node_info_number(target, "uptime_in_seconds");
-    kill(reshard, kills_console ? SIGKILL : SIGSTOP);
+    kill(reshard, signal);
     wait_until(10000, node_info_number(target, "uptime_in_seconds") > uptime + 2);
-    node_kill(target);
-    node_restart(target);
-    cluster_wait_ok(cluster, 20000);
+    node_kill(cluster->nodes[node]);
+    node_restart(cluster->nodes[node]);
+    wait_until(20000, strstr(node_text(cluster->nodes[node], "CLUSTER INFO"), "state:ok") != NULL);
     kill(reshard, SIGCONT);
     waitpid(reshard, &status, 0);
-    const char *text = file_read(path, NULL);
-    if (kills_console)
-        cr_expect(slotctl("-p %d resume 1 --yes", port) == 1 &&
-                      slotctl_printed("has restarted since the move began") &&
-                      slotctl_printed("keys that had moved earlier may be lost"),
-            "%s", slotctl_output);
+    const char *report = file_read(path, NULL);
+    if (signal == SIGSTOP)
+        cr_expect(status != 0 && strstr(report, text) != NULL, "%s", report);
     else
-        cr_expect(status != 0 && strstr(text, "keys of slot 0 may be lost") != NULL, "%s", text);
+        cr_expect(slotctl("-p %d resume 1 --yes", port) == 1 && slotctl_printed(text), "%s",
+            slotctl_output);
 }
 
 Test(console_interrupted, a_move_fails_if_its_target_restarts_without_the_keys, VARIANT_TEST)
 {
-    restart_target(false);
+    expect_restart_to_be_reported(1, "keys", SIGSTOP, "restarted during the move");
 }
 
-Test(console_interrupted, resume_reports_that_the_target_has_restarted, VARIANT_TEST)
+Test(console_interrupted, a_move_fails_if_its_source_restarts_without_the_keys, CASE_TEST)
 {
-    restart_target(true);
+    expect_restart_to_be_reported(0, "keys", SIGSTOP, "may have lost keys in any of its slots");
+}
+
+Test(console_interrupted, resume_reports_that_a_node_restarts_without_the_keys, CASE_TEST)
+{
+    expect_restart_to_be_reported(1, "atomic", SIGINT, "has restarted during an unfinished move");
 }
 
 static int64_t count_keys_in_slot(struct node *node, const char *key)
