@@ -445,11 +445,12 @@ static void findings_advise_on_leftovers(
             format_keys(&copied_text, copied), format_keys(&owned_text, owned));
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
-        "%sTo discard the copy, run CLUSTER FLUSHSLOT on %s for each affected slot, and then fix; "
-        "keys that exist only in the copy are lost. To merge it, for example if the owner has lost "
-        "data, run %s --merge SLOTS; deleted keys reappear. For the affected slots, see "
-        "cluster_leftover_slots in INFO on %s",
-        counts, name.text, command, name.text);
+        "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear. To "
+        "discard it, run CLUSTER FLUSHSLOT on %s for each affected slot, and then fix at once; "
+        "keys "
+        "that exist only in the copy are lost. For the affected slots, see cluster_leftover_slots "
+        "in INFO on %s",
+        counts, command, name.text, name.text);
 }
 
 /* If the owner is down, the holder's keys have been counted only as strays. */
