@@ -31,7 +31,8 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     *node =
         (struct plan_node){ .id = from->id, .address = from->address, .primary = !from->replica };
     node->keeps_unclaimed_slots = model_node_keeps_unclaimed_slots(from);
-    node->lacks_aof = from->figures_at != 0 && model_node_saving(from) != MODEL_SAVES_AOF;
+    node->lacks_aof =
+        from->figures.aof == MODEL_AOF_OFF || from->figures.aof == MODEL_AOF_INCOMPLETE;
     memcpy(node->run_id, from->run_id, sizeof node->run_id);
     node->announced = from->announced;
     if (from->announced.ip[0] == '\0') { /* it has met no node, and knows only its ports */
