@@ -21,13 +21,14 @@ void cli_databases_free(struct cli_databases *databases)
     *databases = (struct cli_databases){ 0 };
 }
 
-/* Whether no primary refuses to select it. One that doesn't answer can't be written to anyway. */
+/* Whether no node refuses to select it. A Valkey replica without the database would put its keys
+ * into another one. */
 static bool cli_databases_are_there(struct cli *cli, uint64_t number)
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes select[] = { BYTES("SELECT"), { text, number_format_unsigned(text, number) } };
     struct cli_nodes nodes = { 0 };
-    bool there = number <= DATABASE_MAX && cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE;
+    bool there = number <= DATABASE_MAX && cli_nodes_choose(cli, "", NULL, &nodes) == CLI_DONE;
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++)
         there &= nodes.items[i].reply == NULL || nodes.items[i].error[0] == '\0';
@@ -82,7 +83,7 @@ int cli_databases_check(const struct cli_databases *databases, struct cli *cli)
     int code = CLI_DONE;
     if (missing > 0)
         code = cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because not every primary has these databases "
+            "nothing was written, because not every node has these databases "
             "(cluster-databases): %.*s\n"
             "--from-database N selects the keys of database N, and writes them to database 0",
             (int)list.len, list.data);

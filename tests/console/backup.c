@@ -329,6 +329,21 @@ Test(console_backup, import_fails_if_the_source_hides_keys, LONG_TEST)
     expect_import_to_report_strays();
 }
 
+Test(console_backup, import_needs_the_databases_on_replicas, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%scluster-databases 4\n", at_once);
+    struct node *source = node_start(""), *replica = cluster->nodes[1];
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET key value");
+    node_stop(replica);
+    node_add_config(replica, "cluster-databases 1\n");
+    node_restart(replica);
+    cr_expect_eq(
+        slotctl("-p %d --yes import %s", cluster_first_port(cluster), node_address(source)), 1,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("not every node has these databases"), "%s", slotctl_output);
+}
+
 /* --- interruptions --- */
 
 /* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
