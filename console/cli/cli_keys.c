@@ -8,6 +8,7 @@
 #include "common/rdb.h"
 #include "common/text.h"
 #include "common/words.h"
+#include "console/cli/cli_nodes.h"
 #include "console/cli/cli_route.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -25,6 +26,9 @@ enum {
     SHOWN_NAME_MAX = 60,
     ARGUMENTS_MAX = 8,
     FAILOVERS_MAX = 5,
+    BULK_LIMIT = 512 * 1024 * 1024,   /* the default of proto-max-bulk-len */
+    QUERY_LIMIT = 1024 * 1024 * 1024, /* and of client-query-buffer-limit */
+    QUERY_RESERVE = 64 * 1024,        /* for the other arguments, and the next request */
 };
 
 struct cli_keys_request {
@@ -191,6 +195,46 @@ static void cli_keys_on_answer(void *context, struct client_answer *answer)
         return;
     }
     cli_keys_free_request(request);
+}
+
+/* --- values that are too large --- */
+
+/* The lowest value of the directive on any primary. */
+static uint64_t cli_keys_find_limit(struct cli *cli, const char *directive, uint64_t otherwise)
+{
+    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), bytes_of(directive) }, text;
+    struct cli_nodes nodes;
+    uint64_t limit, least = UINT64_MAX;
+    if (cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE) {
+        cli_nodes_ask(cli, &nodes, argv, 3);
+        for (size_t i = 0; i < nodes.count; i++) {
+            const redisReply *reply = nodes.items[i].reply;
+            if (reply != NULL && reply->elements == 2 && reply_text(reply->element[1], &text) &&
+                number_parse_unsigned(text, &limit) && limit < least)
+                least = limit;
+        }
+    }
+    cli_nodes_free(&nodes);
+    return least != UINT64_MAX ? least : otherwise;
+}
+
+uint64_t cli_keys_find_largest(struct cli *cli)
+{
+    uint64_t bulk = cli_keys_find_limit(cli, "proto-max-bulk-len", BULK_LIMIT);
+    uint64_t query =
+        cli_keys_find_limit(cli, "client-query-buffer-limit", QUERY_LIMIT) - QUERY_RESERVE;
+    return bulk < query ? bulk : query;
+}
+
+void cli_keys_refuse_large(struct cli_keys *keys, struct bytes name, uint64_t largest)
+{
+    struct format size;
+    cli_key_list_add(&keys->refused, name);
+    if (keys->refusal[0] == '\0')
+        text_print(keys->refusal, sizeof keys->refusal,
+            "the value of %.70s is larger than the %s that the nodes accept; raise "
+            "proto-max-bulk-len and client-query-buffer-limit",
+            keys->refused.names, format_bytes(&size, (int64_t)largest));
 }
 
 /* --- sending --- */

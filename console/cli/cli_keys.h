@@ -45,6 +45,11 @@ void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace);
  * flight. On failure, returns false and sets keys->failure. */
 bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     struct buffer *payload, const struct cli_key_times *times);
+/* Bytes of the largest payload that all primaries accept. They close the connection if they get a
+ * larger one. */
+uint64_t cli_keys_find_largest(struct cli *cli);
+/* Counts a key with such a payload as refused. */
+void cli_keys_refuse_large(struct cli_keys *keys, struct bytes name, uint64_t largest);
 /* Deletes the key, and counts it as written. */
 bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Adds the key to `existing` if it exists. */

@@ -36,6 +36,10 @@ enum {
 static void import_write_value(struct import *import, const struct import_key *key)
 {
     struct buffer payload = { 0 };
+    if (key->value->len > import->largest) {
+        cli_keys_refuse_large(import->written, key->name, import->largest);
+        return;
+    }
     buffer_append(&payload, key->value->str, key->value->len);
     rdb_lower_payload(&payload); /* older servers accept it, too */
     cli_keys_write(import->written, import->from.target, key->name, &payload,
@@ -213,6 +217,7 @@ static int import_copy_all(void *context)
     struct cli_keys total;
     struct error evictions;
     cli_keys_init(&total, cli, import->replace);
+    import->largest = cli_keys_find_largest(cli);
     cli_room_begin(&import->room);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))

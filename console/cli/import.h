@@ -68,6 +68,7 @@ struct import {
     bool own;               /* the source is the cluster into which the keys are copied */
     int64_t total;          /* keys to be copied, when it began */
     int64_t memory;         /* bytes that all keys of the source need there */
+    uint64_t largest;       /* see cli_keys_find_largest */
     struct cli_room room;
     struct cli_progress progress;
     char failure[400]; /* the first; empty: none */

@@ -17,6 +17,7 @@ enum {
     READS_MAX = 100,   /* of one key */
     SAME_TTL_MS = 100, /* how much PTTL may drop between two calls */
     TTL_NO_KEY = -2,
+    READ_MS = 60000, /* without --timeout; DUMP of a large key takes many seconds */
 };
 
 /* --- answers --- */
@@ -122,8 +123,9 @@ static void import_send(struct client_node *node, struct import_key *key, struct
     size_t argc, void (*done)(void *context, struct client_answer *answer))
 {
     struct bytes argv[] = { command, key->name };
+    int64_t limit = cli_request_ms(key->import->cli);
     key->import->waiting++;
-    client_node_send(node, argv, argc, 0, done, key);
+    client_node_send(node, argv, argc, limit > 0 ? limit : READ_MS, done, key);
 }
 
 /* ASKING holds for one command, or for one transaction. */

@@ -440,6 +440,7 @@ int import_connect(struct import *import)
         source.client.map = import->cli->options.client.map;
     if (!import_read_name(import->name, &source, &error) || !cli_options_finish(&source, &error))
         return cli_fail(import->cli, CLI_USAGE, "the source: %s", error.text);
+    source.client.request_ms = cli_request_ms(import->cli);
     source.client.answer_max = (size_t)1 << 30;
     import->client = client_new(&source.client, &error);
     if (import->client == NULL || !client_resolve(&source.seeds.nodes[0], &error) ||

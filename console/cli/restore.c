@@ -31,29 +31,9 @@ enum {
 enum {
     OPEN_MAX_FILES = 32, /* that are read in parallel */
     LOOK_BYTES = 256 * 1024,
-    LARGEST = 512 * 1024 * 1024, /* the default of proto-max-bulk-len */
 };
 
 /* --- what will be done --- */
-
-/* The largest value that all primaries accept. */
-static void restore_find_largest(struct restore *restore)
-{
-    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("proto-max-bulk-len") }, text;
-    struct cli_nodes nodes;
-    uint64_t limit, least = UINT64_MAX;
-    if (cli_nodes_choose_primaries(restore->cli, &nodes) == CLI_DONE) {
-        cli_nodes_ask(restore->cli, &nodes, argv, 3);
-        for (size_t i = 0; i < nodes.count; i++) {
-            const redisReply *reply = nodes.items[i].reply;
-            if (reply != NULL && reply->elements == 2 && reply_text(reply->element[1], &text) &&
-                number_parse_unsigned(text, &limit) && limit < least)
-                least = limit;
-        }
-    }
-    restore->largest = least != UINT64_MAX ? least : LARGEST;
-    cli_nodes_free(&nodes);
-}
 
 static void restore_print_count(
     const struct restore *restore, int64_t count, const char *name, const char *text)
@@ -271,7 +251,8 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     if (restore->too_large.count > 0)
         return cli_fail(cli, CLI_PROBLEM,
             "%s key%s skipped: %s\n"
-            "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len, "
+            "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len "
+            "and client-query-buffer-limit, "
             "and restore with --missing",
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
@@ -317,7 +298,7 @@ static int restore_do(struct restore *restore)
 {
     struct cli *cli = restore->cli;
     restore->now = client_wall_clock();
-    restore_find_largest(restore);
+    restore->largest = cli_keys_find_largest(restore->cli);
     cli_interrupt_catch(&restore->interrupt, cli);
     bool ok = restore_check(restore);
     cli_interrupt_release(&restore->interrupt);

@@ -344,6 +344,18 @@ Test(console_backup, import_needs_the_databases_on_replicas, VARIANT_TEST)
     cr_expect(slotctl_printed("not every node has these databases"), "%s", slotctl_output);
 }
 
+Test(console_backup, import_continues_after_a_value_that_is_too_large, VARIANT_TEST)
+{
+    struct node *source = node_start("rdbcompression no\n"),
+                *target = node_start_owner("proto-max-bulk-len 1mb\n");
+    node_expect(source, "2000001", "SETRANGE large 2000000 x");
+    node_text(source, "EVAL %s 0", "for i = 1, 2000 do redis.call('SET', i, i) end");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(target), node_address(source)), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("the value of large is larger"), "%s", slotctl_output);
+    node_expect(target, "2000", "DBSIZE");
+}
+
 /* --- interruptions --- */
 
 /* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
