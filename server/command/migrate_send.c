@@ -16,6 +16,7 @@ enum {
     CHUNK = 64 * 1024, /* bytes that are collected before they are written */
     REPLICA_MS = 1000, /* of one WAIT, at most */
     ROLE_MAX = 10000,  /* elements of a reply to ROLE */
+    DAY_MS = 24 * 60 * 60 * 1000,
 };
 
 /* One attempt to send the keys. */
@@ -71,7 +72,8 @@ static bool migrate_send_restore(struct sending *sending, const struct entry *en
     const struct migrate_target *target = sending->target;
     int64_t expiry = entry_expiry(entry), ttl = 0;
     if (expiry != ENTRY_NO_EXPIRY) {
-        ttl = expiry - clock_unix_ms();
+        /* Redis and Valkey add their clock to the TTL, and drop the key if that overflows. */
+        ttl = (expiry < INT64_MAX - DAY_MS ? expiry : INT64_MAX - DAY_MS) - clock_unix_ms();
         if (ttl < 0)
             return false;
         ttl = ttl > 0 ? ttl : 1; /* 0 would mean: no expiry */
@@ -229,6 +231,19 @@ static void migrate_send_fail(struct sending *sending, const char *what)
         snprintf(sending->failure, MIGRATE_FAILURE_MAX, "IOERR error or timeout %s", what);
 }
 
+/* A node that gets a value above its proto-max-bulk-len replies with an error, and closes the
+ * connection. It has restored the keys before that value, so its replies are read even then. */
+static bool migrate_send_exchange(struct sending *sending, struct migrate_item *items, size_t count)
+{
+    if (migrate_send_requests(sending, items, count))
+        return migrate_send_read_replies(sending, items, count);
+    if (sending->status == MIGRATE_CONNECTION_BROKEN) {
+        migrate_send_read_replies(sending, items, count);
+        sending->doing = "writing";
+    }
+    return false;
+}
+
 /* *again: nothing was answered and there was no timeout, so a retry may help: the other node may
  * have closed a cached connection. */
 static enum migrate_result migrate_send_attempt(
@@ -246,8 +261,7 @@ static enum migrate_result migrate_send_attempt(
     }
     sending->connection->is_cancelled = target->is_cancelled;
     sending->connection->cancel_arg = target->cancel_arg;
-    bool done = migrate_send_requests(sending, items, count) &&
-                migrate_send_read_replies(sending, items, count);
+    bool done = migrate_send_exchange(sending, items, count);
     temporary_free(&sending->memory, &sending->out);
     for (size_t i = 0; i < count; i++)
         items[i].unconfirmed = items[i].accepted && target->replicated && !sending->confirmed;
@@ -259,6 +273,9 @@ static enum migrate_result migrate_send_attempt(
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);
+    if (sending->refused && !sending->excluded &&
+        strstr(sending->failure, "Protocol error") != NULL)
+        return MIGRATE_REFUSED;
     /* The other node may have failed before its replica got the keys. */
     for (size_t i = 0; i < count; i++)
         items[i].accepted &= !items[i].unconfirmed;

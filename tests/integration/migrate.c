@@ -48,6 +48,30 @@ Test(migrate, moves_keys_to_redis)
     moves_keys_to(node_start(""), node_start_program("redis-server", ""));
 }
 
+Test(migrate, redis_keeps_keys_with_the_latest_possible_expiry, VARIANT_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_program("redis-server", "");
+    node_expect(source, "OK", "SET key value PXAT 9223372036854775807");
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d key 0 20000", node_port(target));
+    node_expect(target, "9223372036768*", "PEXPIRETIME key");
+}
+
+/* The target closes the connection, so it doesn't say whether it has replicas. */
+Test(migrate, keys_before_a_value_that_is_too_large_are_not_kept_twice, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "proto-max-bulk-len 1mb\nrdbcompression no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {b}small value"); /* slot 3300 */
+    node_text(source, "EVAL %s 1 {b}large",
+        "for i = 1, 4 do redis.call('RPUSH', KEYS[1], ('x'):rep(500000)) end");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
+    node_expect(source, "-ERR Target instance replied with error: ERR Protocol error*",
+        "MIGRATE 127.0.0.1 %d %s 0 2000 KEYS {b}small {b}large", node_port(target), "");
+    node_expect(source, "[{b}large]", "CLUSTER GETKEYSINSLOT 3300 9");
+    node_expect(target, "[{b}small]", "CLUSTER GETKEYSINSLOT 3300 9");
+}
+
 Test(migrate, succeeds_if_the_target_has_closed_the_cached_connection)
 {
     struct node *source = node_start(""), *target = node_start("");
