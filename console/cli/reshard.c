@@ -1,6 +1,8 @@
 /* reshard: moves slots with their keys to one primary. */
 #include "common/memory.h"
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
+#include "console/model/open_slots.h"
 #include <stdlib.h>
 
 enum {
@@ -63,6 +65,16 @@ static int reshard_check(struct cli *cli, const struct cli_arguments *arguments)
     return reshard_read_slots(cli, arguments->values, &request, &ranges) ? CLI_DONE : CLI_USAGE;
 }
 
+/* The plan depends on which open slots have keys at their other end. */
+static void reshard_count_open_slots(struct cli *cli)
+{
+    struct slot_set open = { { 0 } };
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (open_slots_has(cli->model, s))
+            slot_set_add(&open, s);
+    cli_count_keys(cli, &open, false);
+}
+
 static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct model *model = cli_model_for_moves(cli);
@@ -75,6 +87,7 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     if (reshard_read(cli, arguments->values, model, &request, &ranges, sources)) {
         struct plan plan;
         struct error error;
+        reshard_count_open_slots(cli);
         bool possible = plan_reshard(model, &request, &plan, &error);
         if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)
             plan.eviction = PLAN_EVICTION_ACCEPTED;

@@ -516,6 +516,21 @@ Test(console_interrupted, resume_reports_that_a_node_restarts_without_the_keys, 
     expect_restart_to_be_reported(1, "atomic", SIGINT, "has restarted during an unfinished move");
 }
 
+/* Redis looks like this after it has loaded an RDB file that is older than the move. */
+Test(console_interrupted, a_slot_is_not_moved_back_to_an_outdated_copy, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    int port = node_port(owner);
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(owner));
+    node_expect(other, "OK", "ASKING");
+    node_expect(other, "OK", "SET {06S}deleted old");
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 0,16000 --yes", port, port), 0, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    node_expect(owner, "(nil)", "GET {06S}deleted");
+}
+
 static int64_t count_keys_in_slot(struct node *node, const char *key)
 {
     return node_integer(node, "CLUSTER COUNTKEYSINSLOT %u", slot_of_key(bytes_of(key)));
