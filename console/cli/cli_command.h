@@ -84,6 +84,7 @@ struct cli {
     const struct cli_command *command; /* the running one */
     bool operating;                    /* a plan is running */
     bool follows_loss;              /* the last plans have succeeded, but see plan.follows_loss */
+    bool move_failed;               /* a plan that moves slots has begun, and has not succeeded */
     struct operation_file *file;    /* of a command with several plans; NULL: each gets its own */
     struct connections connections; /* see cli_connection */
 };

@@ -315,6 +315,7 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
                : cli_plan_confirm_loss(cli, plan_losses(plan), "Run this plan?")
                    ? cli_plan_operate(cli, plan)
                    : CLI_NOT_CONFIRMED;
+    cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     cli->follows_loss |= plan->follows_loss && code == CLI_DONE && !cli->options.dry_run;
     plan_free(plan);
     return code;

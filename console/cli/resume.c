@@ -189,7 +189,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *outer = cli->file;
     cli->file = file;
     snprintf(name, sizeof name, "operation %u", entry->number);
-    cli->follows_loss = false;
+    cli->follows_loss = cli->move_failed = false;
     code = batch_run_lines(cli, name, lines);
     if (code == CLI_DONE && !back && !cli->options.dry_run &&
         json_object_size(json_object_get(entry->about, "empties")) > 0)
@@ -203,8 +203,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             back ? "undone" : "finished", gone, entry->number);
     json_decref(lines);
     /* Perhaps a command named a node that is gone, has never joined, or is already in the new
-     * cluster. */
-    if (code != CLI_DONE && code != CLI_NOT_CONFIRMED &&
+     * cluster. But a move that fails after its last slot reports lost keys. */
+    if (code != CLI_DONE && !cli->move_failed && code != CLI_NOT_CONFIRMED &&
         (back ? operation_about_is_as_before(entry->about, cli->model)
               : operation_about_is_reached(entry->about, cli->model))) {
         cli_print(cli, "the cluster has already reached the intended state\n");

@@ -516,6 +516,38 @@ Test(console_interrupted, resume_reports_that_a_node_restarts_without_the_keys, 
     expect_restart_to_be_reported(1, "atomic", SIGINT, "has restarted during an unfinished move");
 }
 
+Test(console_interrupted, resume_fails_if_keys_are_lost_although_all_slots_move, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *path = scratch_printf("%s/resume.out", scratch_folder());
+    const char *slowly = scratch_printf("-p %d --rate 500 --yes", node_port(target));
+    int status;
+    cluster_fill(cluster, "{06S}", 4000);
+    pid_t move =
+        slotctl_start(path, scratch_printf("%s --move-method keys reshard --to %d --range 0",
+                                slowly, node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    kill(move, SIGKILL);
+    waitpid(move, NULL, 0);
+    int64_t keys = node_integer(target, "DBSIZE");
+    move = slotctl_start(path, scratch_printf("%s resume 1", slowly));
+    wait_until(30000, node_integer(target, "DBSIZE") > keys + 500);
+    kill(move, SIGSTOP);
+    int64_t uptime = node_info_number(target, "uptime_in_seconds");
+    node_kill(source);
+    node_restart(source);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    wait_until(
+        10000, node_info_number(target, "uptime_in_seconds") > uptime + 2); /* a poll is due */
+    kill(move, SIGCONT);
+    waitpid(move, &status, 0);
+    const char *report = file_read(path, NULL);
+    cr_expect(status != 0 && strstr(report, "may have lost keys") != NULL, "%s", report);
+}
+
 /* Redis looks like this after it has loaded an RDB file that is older than the move. */
 Test(console_interrupted, a_slot_is_not_moved_back_to_an_outdated_copy, CASE_TEST)
 {
