@@ -84,7 +84,7 @@ void step_move_log_conflicts(struct operation *operation)
 static const char *step_conflict_option(const struct plan *plan)
 {
     if (plan->finding[0] == '\0')
-        return "--replace";
+        return "reshard with --replace";
     return plan->eviction == PLAN_EVICTION_ACCEPTED ? "--accept-loss evictions,SLOTS"
                                                     : "--accept-loss SLOTS";
 }
