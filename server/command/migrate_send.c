@@ -273,9 +273,6 @@ static enum migrate_result migrate_send_attempt(
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);
-    if (sending->refused && !sending->excluded &&
-        strstr(sending->failure, "Protocol error") != NULL)
-        return MIGRATE_REFUSED;
     /* The other node may have failed before its replica got the keys. */
     for (size_t i = 0; i < count; i++)
         items[i].accepted &= !items[i].unconfirmed;
@@ -285,6 +282,24 @@ static enum migrate_result migrate_send_attempt(
     snprintf(what, sizeof(what), "%s to target instance", sending->doing);
     migrate_send_fail(sending, what);
     return MIGRATE_BROKEN;
+}
+
+/* After a protocol error, no replica could confirm the keys that had been restored until then. They
+ * are sent once more on their own, so that they needn't stay on both nodes. That error was the
+ * first, so none of them replaces a key that the other node had before. */
+static enum migrate_result migrate_send_confirm(
+    const struct migrate_target *target, struct migrate_item *items, size_t count)
+{
+    struct migrate_target replacing = *target;
+    char failure[MIGRATE_FAILURE_MAX];
+    struct sending sending = { .target = &replacing, .failure = failure };
+    bool again;
+    replacing.replace = true;
+    while (count > 0 && !items[count - 1].unconfirmed)
+        count--;
+    return count > 0 && migrate_send_attempt(&sending, items, count, &again) == MIGRATE_BROKEN
+               ? MIGRATE_BROKEN
+               : MIGRATE_REFUSED;
 }
 
 enum migrate_result migrate_send(
@@ -297,5 +312,7 @@ enum migrate_result migrate_send(
         failure[0] = '\0'; /* of the first attempt */
         result = migrate_send_attempt(&sending, items, count, &again);
     }
+    if (result == MIGRATE_BROKEN && strstr(failure, "ERR Protocol error") != NULL)
+        return migrate_send_confirm(target, items, count);
     return result;
 }
