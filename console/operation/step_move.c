@@ -130,7 +130,6 @@ void step_move_begin(struct operation *operation)
     if (move->crossing.resting || move->atomic.busy || move->last.is_pending)
         return;
     step_move_repeat_name(operation);
-    step_move_replicas_check(operation);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && step_move_must_wait(operation))
         return;
@@ -139,6 +138,7 @@ void step_move_begin(struct operation *operation)
             step_atomic_begin_batch(operation);
         return;
     }
+    step_move_replicas_check(operation);
     for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++) {
         if (move->slots[i].busy || !slot_set_next_range(&move->left, &number, &last))
             continue;

@@ -256,6 +256,7 @@ void step_move_replicas_check(struct operation *operation)
     int target = step_replicas_find_target(operation);
     struct error why;
     if (step_move_is_ending(operation) || step_current(operation)->resumed ||
+        step_current(operation)->left_behind || move->method.commands != MIGRATION_NONE ||
         slot_set_is_empty(&move->left) || target == MODEL_NOBODY ||
         open_slots_check_replicas(operation->options.model, target, &why))
         return;
