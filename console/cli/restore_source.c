@@ -197,7 +197,6 @@ static bool restore_source_add_slots(
     if (file == NULL)
         return id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open)) ||
                error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
-    file->has_slots = true;
     file->open = open;
     json_array_foreach(ranges, i, range)
     {
@@ -234,6 +233,8 @@ static bool restore_source_read_folder(
     }
     bool ok = restore_source_list(source, path, error) &&
               restore_source_read_json(path, "nodes.json", &json, error);
+    for (i = 0; json != NULL && i < source->count; i++)
+        source->files[i].has_slots = true; /* none, if the file is from an earlier backup */
     json_array_foreach(json, i, node)
     {
         ok = ok && restore_source_add_slots(source, json, node, error);
