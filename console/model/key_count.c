@@ -73,18 +73,19 @@ struct asked_node {
 
 struct model_key_count {
     struct model *model;
-    struct slot_set spans;     /* not asked for yet with SLOT-STATS */
-    struct slot_set open;      /* open slots whose other end hasn't been asked yet */
-    struct slot_set slots;     /* not asked for yet with COUNTKEYSINSLOT */
-    struct slot_set unsampled; /* counted, but their bytes aren't known yet */
-    bool bytes;                /* bytes are wanted, too */
-    bool stats_only;           /* slots that SLOT-STATS omits aren't requested again */
-    struct slot_set unowned;   /* slots without an owner, when counting on other nodes */
-    struct asked_node *nodes;  /* owned; NULL: only the owner of each slot is asked */
-    size_t node_count, asked;  /* asked: nodes started so far; `slots` belongs to the last one */
-    size_t compared;           /* nodes that were checked for hidden keys, which comes last */
-    struct hidden_keys hidden; /* the answers of one of them, which arrive in order */
-    struct node_id denied_by;  /* the last node that has refused COUNTKEYSINSLOT to the user */
+    struct slot_set spans;       /* not asked for yet with SLOT-STATS */
+    struct slot_set open;        /* open slots whose other end hasn't been asked yet */
+    struct slot_set slots;       /* not asked for yet with COUNTKEYSINSLOT */
+    struct slot_set unsampled;   /* counted, but their bytes aren't known yet */
+    bool bytes;                  /* bytes are wanted, too */
+    bool stats_only;             /* slots that SLOT-STATS omits aren't requested again */
+    struct slot_set unowned;     /* slots without an owner, when counting on other nodes */
+    struct asked_node *nodes;    /* owned; NULL: only the owner of each slot is asked */
+    size_t node_count, asked;    /* asked: nodes started so far; `slots` belongs to the last one */
+    size_t compared;             /* nodes that were checked for hidden keys, which comes last */
+    struct hidden_keys hidden;   /* the answers of one of them, which arrive in order */
+    struct node_id denied_by;    /* the last node that has refused COUNTKEYSINSLOT to the user */
+    struct node_id origin_asked; /* the last node of key_count_ask_origin */
     unsigned waiting, sampling, wanted, answered, failed;
     struct connections databases; /* to databases other than 0 */
     struct counting *first;       /* the list of requests in flight */
@@ -375,12 +376,38 @@ static void key_count_take_open(struct counting *counting, const redisReply *rep
         counting->count->model->open_keys[counting->slot] = (int32_t)counting->sum->keys;
 }
 
+static void key_count_take_commands(struct counting *counting, const redisReply *reply)
+{
+    struct model *model = counting->count->model;
+    int node = model_find_id(model, &counting->node);
+    struct bytes info, calls;
+    if (node != MODEL_NOBODY)
+        model->nodes[node]->has_only_loaded_imports =
+            reply_text(reply, &info) && !reply_field(info, "cmdstat_restore-asking", &calls);
+}
+
+/* Finds out where the keys come from that a node imports although no node is migrating them. */
+static void key_count_ask_origin(struct model_key_count *count, int index, unsigned slot)
+{
+    static const struct bytes argv[] = { { "INFO", 4 }, { "commandstats", 12 } };
+    const struct model_slot *state = &count->model->slots[slot];
+    const struct model_node *node = count->model->nodes[index];
+    if (state->importing_at != index || state->migrating_to != MODEL_NOBODY ||
+        model_node_is_slotd(node) || node->figures.loaded_keys <= 0 ||
+        node_id_equal(&node->id, &count->origin_asked))
+        return;
+    count->origin_asked = node->id;
+    key_count_send(count, index, 0, slot, key_count_take_commands, argv, 2);
+}
+
 static void key_count_ask_open(struct model_key_count *count, unsigned slot)
 {
     int node = open_slots_other_end(count->model, slot);
     count->model->open_keys[slot] = 0;
-    if (key_count_can_ask(count, node))
-        key_count_ask_databases(count, node, slot, key_count_take_open);
+    if (!key_count_can_ask(count, node))
+        return;
+    key_count_ask_origin(count, node, slot);
+    key_count_ask_databases(count, node, slot, key_count_take_open);
 }
 
 static void key_count_ask_keys(struct model_key_count *count, int node, unsigned slot)

@@ -24,7 +24,9 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot)
     const struct model_slot *state = &model->slots[slot];
     return state->importing_at != MODEL_NOBODY && state->owner != MODEL_NOBODY &&
            state->owner != state->importing_at && state->migrating_to == MODEL_NOBODY &&
-           slot_set_has(&model->nodes[state->importing_at]->leftovers, slot);
+           (slot_set_has(&model->nodes[state->importing_at]->leftovers, slot) ||
+               (model->nodes[state->importing_at]->has_only_loaded_imports &&
+                   model->open_keys[slot] > 0));
 }
 
 /* The primary that the node's shard has now. */

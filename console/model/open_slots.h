@@ -13,8 +13,9 @@ struct model_slot;
 int open_slots_named_target(const struct model_slot *slot);
 /* Whether any node says that the slot is migrating or importing. */
 bool open_slots_has(const struct model *model, unsigned slot);
-/* Whether the importing node has a copy of the slot that may be outdated: it says so, and the owner
- * has been serving the slot without migrating it there. */
+/* Whether the importing node has a copy of the slot that may be outdated: it says so, or is Redis
+ * and has loaded it from a file, and the owner has been serving the slot without migrating it
+ * there. For Redis, this is known only after the slot's keys have been counted. */
 bool open_slots_is_leftover(const struct model *model, unsigned slot);
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */

@@ -20,7 +20,6 @@ struct reshard {
      * target is gone, so that they are rolled back first; open, on their way to another primary,
      * where they arrive first. */
     struct slot_set chosen, resumed, stranded, detoured;
-    struct slot_set skipped; /* the target owns them, but see plan_reshard_has_stray_copy */
 };
 
 static bool plan_reshard_check_node(
@@ -119,15 +118,6 @@ static void plan_reshard_choose_resumed(struct reshard *reshard)
 
 /* --- choosing --- */
 
-/* Redis imports the slots of keys that it has loaded from an RDB file, which may be older than a
- * move. A detour through that node would show these keys to clients. */
-static bool plan_reshard_has_stray_copy(const struct reshard *reshard, unsigned s)
-{
-    const struct model_slot *slot = &reshard->model->slots[s];
-    return slot->migrating_to == MODEL_NOBODY && slot->importing_at != MODEL_NOBODY &&
-           slot->importing_at != reshard->to && reshard->model->open_keys[s] > 0;
-}
-
 static bool plan_reshard_choose_ranges(struct reshard *reshard, struct error *error)
 {
     bool any_source = reshard->request->from_count == 0;
@@ -144,13 +134,7 @@ static bool plan_reshard_choose_ranges(struct reshard *reshard, struct error *er
                 model_node_name(reshard->model, owner, name, sizeof name));
         }
         int target = open_slots_target(reshard->model, s);
-        if (plan_reshard_has_stray_copy(reshard, s) && owner != reshard->to)
-            return error_set(error,
-                "%s has keys of slot %u, which no node is migrating there: run slotctl check first",
-                finding_node_name(reshard->model, reshard->model->slots[s].importing_at).text, s);
-        if (plan_reshard_has_stray_copy(reshard, s))
-            slot_set_add(&reshard->skipped, s);
-        else if (open_slots_has(reshard->model, s) && target != reshard->to)
+        if (open_slots_has(reshard->model, s) && target != reshard->to)
             slot_set_add(target == MODEL_NOBODY ? &reshard->stranded : &reshard->detoured, s);
         else if (owner != reshard->to)
             slot_set_add(&reshard->chosen, s);
@@ -319,12 +303,6 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     if (plan->step_count == 0)
         plan_add_node(plan, model, reshard.to);
     plan_reshard_note_lost_keys(plan, model);
-    if (!slot_set_is_empty(&reshard.skipped))
-        plan_note(plan,
-            "warning: the target already owns %s, but another node has keys there that clients "
-            "can't access, "
-            "and that may be outdated. They are left as they are; see slotctl check",
-            format_slots(&reshard.skipped).text);
     plan_finish_moves(plan, model);
     return plan_check_moves(plan, model, error);
 }

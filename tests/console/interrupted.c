@@ -548,19 +548,30 @@ Test(console_interrupted, resume_fails_if_keys_are_lost_although_all_slots_move,
     cr_expect(status != 0 && strstr(report, "may have lost keys") != NULL, "%s", report);
 }
 
-/* Redis looks like this after it has loaded an RDB file that is older than the move. */
-Test(console_interrupted, a_slot_is_not_moved_back_to_an_outdated_copy, CASE_TEST)
+Test(console_interrupted, keys_that_redis_loads_from_an_old_file_do_not_come_back, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 0, "");
-    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *owner = cluster->nodes[1];
     int port = node_port(owner);
-    node_expect(other, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(owner));
-    node_expect(other, "OK", "ASKING");
-    node_expect(other, "OK", "SET {06S}deleted old");
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 0,16000 --yes", port, port), 0, "%s",
-        slotctl_output);
-    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    node_expect(source, "OK", "SET {06S}deleted old");
+    node_expect(source, "OK", "SAVE");
+    cr_assert_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", port, port), 0, "%s", slotctl_output);
+    node_expect(owner, "1", "DEL {06S}deleted");
+    node_expect(source, "OK", "CLUSTER SAVECONFIG");
+    node_kill(source);
+    node_restart(source);
+    cluster_wait_ok(cluster, 20000);
+    for (int to = 0; to < 2; to++)
+        cr_expect(slotctl("-p %d reshard --to %d --range 0 --yes", port,
+                      node_port(cluster->nodes[to])) == 1 &&
+                      slotctl_printed("may be outdated"),
+            "%s", slotctl_output);
+    cr_expect(slotctl("-p %d fix slots-open --yes", port) == 1 && slotctl_printed("ASKING and DEL"),
+        "%s", slotctl_output);
     node_expect(owner, "(nil)", "GET {06S}deleted");
+    cr_expect_eq(slotctl("-p %d fix slots-open --merge 0 --yes", port), 0, "%s", slotctl_output);
+    node_expect(owner, "old", "GET {06S}deleted");
 }
 
 static int64_t count_keys_in_slot(struct node *node, const char *key)
