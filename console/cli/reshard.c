@@ -106,7 +106,7 @@ const struct cli_command reshard_command = {
         "throughout. If the target has replicas, the move waits for them to keep up, so that a "
         "failure of the target can lose only the keys that have just arrived. Ctrl-C cancels: "
         "moves in progress are finished or rolled back, and the other slots stay where they are. "
-        "If a reshard was killed, run the same command again to continue.",
+        "If a reshard was killed, slotctl resume continues it.",
     .options = { [RESHARD_FROM] = { "--from", "A[,B]",
                      "nodes to take slots from (default: all others)", .is_list = true },
         [RESHARD_TO] = { "--to", "NODE", "node that receives the slots" },
