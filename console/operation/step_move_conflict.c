@@ -99,6 +99,11 @@ static void step_conflict_end(struct moving_slot *slot)
             "IMPORTING %s on %s, then ASKING and DEL for each key",
             slot->number, operation->plan.nodes[operation->move->target].id.text,
             step_node_name(operation, operation->move->source));
+    else
+        text_print(keep, sizeof keep,
+            ". They may be newer if %s has restarted or failed over: to keep them, DEL each key on "
+            "that node",
+            step_node_name(operation, operation->move->source));
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
     text_print(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
