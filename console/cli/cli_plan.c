@@ -319,7 +319,7 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli->follows_loss |= plan->follows_loss && code == CLI_DONE && !cli->options.dry_run;
     /* resume and fix run further plans, and report this at their end. */
     if (plan->follows_loss && code == CLI_DONE && !cli->options.dry_run && cli->file == NULL &&
-        plan->finding[0] == '\0')
+        plan->step_count > 0 && plan->finding[0] == '\0')
         code = cli_fail(cli, CLI_PROBLEM,
             "the plan has succeeded, but keys may have been lost earlier: see above");
     plan_free(plan);

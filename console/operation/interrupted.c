@@ -110,7 +110,8 @@ int interrupted_find_restarted(const struct model *model)
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         for (int n = 0; n < (int)model->node_count; n++)
-            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]))
+            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]) &&
+                !operation_about_is_reached(entries.items[i].about, model))
                 found = n;
     operation_file_free_all(&entries);
     return found;
