@@ -567,6 +567,9 @@ Test(console_interrupted, keys_that_redis_loads_from_an_old_file_do_not_come_bac
                       node_port(cluster->nodes[to])) == 1 &&
                       slotctl_printed("may be outdated"),
             "%s", slotctl_output);
+    cr_expect(slotctl("-p %d reshard --to %d --range 16000 --yes", port, node_port(source)) == 1 &&
+                  slotctl_printed("before you move keys to that node"),
+        "%s", slotctl_output);
     cr_expect(slotctl("-p %d fix slots-open --yes", port) == 1 && slotctl_printed("ASKING and DEL"),
         "%s", slotctl_output);
     node_expect(owner, "(nil)", "GET {06S}deleted");
