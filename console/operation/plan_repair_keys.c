@@ -33,7 +33,8 @@ struct plan_step *plan_repair_add_give_up(
     struct plan_step *step =
         plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, repair->model, owner));
     step->slots = memory_copy(slots, sizeof *slots);
-    step->keys = model_node_count_strays(repair->model->nodes[from], step->slots);
+    int64_t keys = model_node_count_strays(repair->model->nodes[from], step->slots);
+    step->keys = keys > 0 ? keys : -1; /* a node whose cluster is down may not have been counted */
     step->bytes = -1;
     return step;
 }
