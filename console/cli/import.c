@@ -135,6 +135,7 @@ void import_copy_sources(void *context, struct cli_keys *keys)
         import->strays = 0;
     if (keys->only != NULL && !import_load_functions(import, keys->replace, keys))
         return;
+    import_find_databases(import);
     for (size_t i = 0; i < import->source_count; i++) {
         for (size_t j = 0; j < import->databases.count; j++) {
             import->from = import->databases.items[j];

@@ -97,6 +97,9 @@ void import_find_primaries(struct import *import);
  * address leads to another server. It fails if that of a source with slots does, or if a primary
  * knows an owner for a slot that is not in import->owned. */
 void import_check_sources(struct import *import);
+/* Adds the databases that have got their first keys since the plan, and fails if the cluster lacks
+ * one. Call this before a scan. */
+void import_find_databases(struct import *import);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 

@@ -409,6 +409,29 @@ static bool import_count_keys(struct import *import)
     return true;
 }
 
+void import_find_databases(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
+    struct error error;
+    for (size_t i = 0; i < import->source_count && import->failure[0] == '\0'; i++) {
+        import_open_source(import, &import->sources[i], 0);
+        redisReply *reply = import_ask(import, argv, 2);
+        if (reply_text(reply, &text))
+            import_read_keyspace(import, text.data);
+        freeReplyObject(reply);
+    }
+    for (size_t i = 0; i < import->databases.count; i++) {
+        const struct cli_database *database = &import->databases.items[i];
+        if (!database->missing || database->keys == 0)
+            continue;
+        error_set(&error,
+            "the source now has keys in database %llu, which not every node of this cluster has "
+            "(cluster-databases)",
+            (unsigned long long)database->number);
+        import_keep_failure(import, error.text);
+    }
+}
+
 /* Functions and PEXPIRETIME were added in Redis 7.0. */
 static void import_check_version(struct import *import)
 {

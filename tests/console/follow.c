@@ -185,6 +185,23 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     node_expect(cluster_owner_of_key(target, "a"), "1", "GET a");
 }
 
+Test(console_follow, a_database_that_gets_its_first_keys_at_the_prompt_is_copied, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync),
+                *node = node_start_owner("cluster-databases 4\n");
+    node_expect(source, "OK", "SET first 1");
+    struct terminal *terminal = terminal_start(120, 30, "", "%s -p %d import %s --follow",
+        console_path(), node_port(node), node_address(source));
+    terminal_wait(terminal, 30000, "Copy them?");
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET second 2");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, "following: lag");
+    node_expect(node, "OK", "SELECT 3");
+    node_expect(node, "2", "GET second");
+    terminal_end(terminal);
+}
+
 Test(console_follow, resume_prints_the_command_that_starts_over, VARIANT_TEST)
 {
     struct node *source = node_start("%s", quick_sync);
