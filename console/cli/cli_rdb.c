@@ -38,6 +38,8 @@ bool cli_rdb_open(struct cli_rdb *file, const char *path, bool with_digest, stru
     if (file->fd < 0 || fstat(file->fd, &info) != 0)
         return error_set(error, "%s: %s", path, strerror(errno));
     file->size = (uint64_t)info.st_size;
+    file->modified_ns =
+        (int64_t)((uint64_t)info.st_mtim.tv_sec * 1000000000 + (uint64_t)info.st_mtim.tv_nsec);
     if (with_digest) {
         file->digest = EVP_MD_CTX_new();
         EVP_DigestInit_ex(file->digest, EVP_sha256(), NULL);

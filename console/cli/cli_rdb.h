@@ -11,6 +11,7 @@ struct cli_rdb {
     char path[PATH_MAX];
     int fd;                       /* -1: not open */
     uint64_t size;                /* bytes */
+    int64_t modified_ns;          /* its modification time */
     struct rdb_reader reader;     /* for rdb_skip_value and rdb_skip_to_payload */
     struct evp_md_ctx_st *digest; /* owned; of what has been read; NULL: not wanted */
     uint64_t database;            /* of the next keys */

@@ -8,6 +8,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
@@ -123,6 +124,18 @@ static int restore_look_for_obstacles(struct restore *restore)
 
 /* --- writing --- */
 
+/* Damage that restore_check has reported ends only that file. Returns false. */
+static bool restore_fail_to_read(
+    const struct restore_file *file, const struct error *error, struct cli_keys *keys)
+{
+    if (!file->is_damaged && keys->failure[0] == '\0')
+        text_print(keys->failure, sizeof keys->failure,
+            "a file has changed or become unreadable since it was checked, so the restore is "
+            "incomplete: %s",
+            error->text);
+    return false;
+}
+
 /* Restores the next key of the file. False: there is none. */
 static bool restore_write_next(struct restore *restore, const struct restore_file *file,
     struct cli_rdb *input, struct cli_keys *keys)
@@ -134,11 +147,15 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     uint64_t len;
     restore_note_progress(restore, keys);
     do {
-        if (!cli_rdb_next(input, &record, &error) || record.kind == RDB_RECORD_END)
-            return false; /* restore_check has reported damage */
+        if (!cli_rdb_next(input, &record, &error))
+            return restore_fail_to_read(file, &error, keys);
+        if (record.kind == RDB_RECORD_END)
+            return false;
     } while (record.kind != RDB_RECORD_KEY);
+    restore->now = client_wall_clock(); /* with REPLACE, an expired copy would delete the key */
     if (!restore_wants(restore, file, input, &record.key, &counter))
-        return rdb_skip_value(&input->reader, &record.key, &error);
+        return rdb_skip_value(&input->reader, &record.key, &error) || cli_rdb_fail(input, &error) ||
+               restore_fail_to_read(file, &error, keys);
     bool ok = rdb_skip_to_payload(
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
@@ -151,7 +168,7 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
                 .freq = record.key.freq });
     }
     buffer_free(&payload);
-    return ok;
+    return ok || cli_rdb_fail(input, &error) || restore_fail_to_read(file, &error, keys);
 }
 
 /* Open files, which are read in turn. */
@@ -161,15 +178,21 @@ struct restore_inputs {
     size_t next;                                      /* the file that is opened next */
 };
 
-static bool restore_open_next(struct restore *restore, struct restore_inputs *inputs, size_t place)
+static bool restore_open_next(
+    struct restore *restore, struct restore_inputs *inputs, size_t place, struct cli_keys *keys)
 {
     struct error error;
     while (inputs->files[place] == NULL && inputs->next < restore->source.count) {
         const struct restore_file *file = &restore->source.files[inputs->next++];
-        if (cli_rdb_open(&inputs->open[place], file->path, false, &error))
+        struct cli_rdb *input = &inputs->open[place];
+        if (cli_rdb_open(input, file->path, false, &error) &&
+            (file->is_damaged || input->modified_ns == file->modified_ns ||
+                error_set(&error, "%s was modified", input->name))) {
             inputs->files[place] = file;
-        else
-            cli_rdb_close(&inputs->open[place]);
+        } else {
+            cli_rdb_close(input);
+            restore_fail_to_read(file, &error, keys);
+        }
     }
     return inputs->files[place] != NULL;
 }
@@ -183,7 +206,7 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
     while (more && keys->failure[0] == '\0') {
         more = false;
         for (size_t i = 0; i < OPEN_MAX_FILES && keys->failure[0] == '\0'; i++) {
-            if (!restore_open_next(restore, inputs, i))
+            if (!restore_open_next(restore, inputs, i, keys))
                 continue;
             struct cli_rdb *input = &inputs->open[i];
             uint64_t before = cli_rdb_position(input);

@@ -154,7 +154,7 @@ static bool restore_check_end(const struct cli_rdb *input, struct error *error)
                (unsigned long long)rest);
 }
 
-static void restore_check_file(struct restore *restore, const struct restore_file *file)
+static void restore_check_file(struct restore *restore, struct restore_file *file)
 {
     struct cli_rdb input;
     struct error error;
@@ -184,6 +184,8 @@ static void restore_check_file(struct restore *restore, const struct restore_fil
     if (!ok)
         buffer_printf(
             &restore->damage, "%s; %s can be read\n", error.text, format_keys(&count, keys));
+    file->is_damaged = !ok;
+    file->modified_ns = input.modified_ns;
     restore->files_bytes += (int64_t)input.size;
     cli_rdb_close(&input);
 }

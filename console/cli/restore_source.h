@@ -13,6 +13,9 @@ struct restore_file {
     struct slot_set slots;
     struct slot_set open; /* that were moving to or from the node: it may have some of their keys */
     char digest[CLI_RDB_DIGEST_MAX]; /* SHA-256; empty: not known */
+    /* Set by restore_check. */
+    bool is_damaged;
+    int64_t modified_ns;
     /* Set by restore_find_duplicates. */
     bool has_duplicates; /* another file has some of its keys, too */
     int64_t saved_at;    /* seconds since 1970; 0: not known */

@@ -5,6 +5,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
+#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/stat.h>
@@ -354,6 +355,21 @@ Test(console_backup, import_continues_after_a_value_that_is_too_large, VARIANT_T
         slotctl_output);
     cr_expect(slotctl_printed("the value of large is larger"), "%s", slotctl_output);
     node_expect(target, "2000", "DBSIZE");
+}
+
+Test(console_backup, restore_fails_if_a_file_changes_at_the_prompt, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_owner("");
+    node_expect(source, "OK", "SET key value");
+    node_expect(source, "OK", "SAVE");
+    const char *path = node_path(source, "dump.rdb");
+    struct terminal *terminal =
+        terminal_start(200, 30, "", "%s -p %d restore %s", console_path(), node_port(target), path);
+    terminal_wait(terminal, 30000, "[y/N]");
+    cr_assert_eq(unlink(path), 0);
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, "the restore is incomplete");
+    terminal_end(terminal);
 }
 
 /* --- interruptions --- */
