@@ -18,6 +18,7 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
+#include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -210,6 +211,21 @@ static struct error import_describe_strays(const struct import *import)
     return text;
 }
 
+/* The prompt may have been open for a long time. */
+static void import_check_plan(struct import *import)
+{
+    struct error error;
+    client_run_until(import->client, import_never, NULL, 1); /* notices closed connections */
+    if (import_has_restarted(import))
+        import_keep_failure(import, "the source has restarted since the plan was made: make sure "
+                                    "that it still has its keys");
+    else if (import->follow && !import->replace && !model_poll_refresh(import->cli->model, &error))
+        import_keep_failure(import, error.text);
+    else if (import->follow && !import->replace && import->cli->model->keys > 0)
+        import_keep_failure(import, "this cluster has received keys since the plan was made, and "
+                                    "--follow could overwrite them");
+}
+
 static int import_copy_all(void *context)
 {
     struct import *import = context;
@@ -220,6 +236,9 @@ static int import_copy_all(void *context)
     cli_keys_init(&total, cli, import->replace);
     import->largest = cli_keys_find_largest(cli);
     cli_room_begin(&import->room);
+    import_check_plan(import);
+    if (import->failure[0] != '\0')
+        return cli_fail(cli, CLI_PROBLEM, "nothing was written, because %s", import->failure);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))
         import_copy_attempts(import, &total);

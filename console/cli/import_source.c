@@ -5,6 +5,7 @@
  * have an owner. */
 #include "console/cli/import.h"
 
+#include "common/crc64.h"
 #include "console/cli/cli_config.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -406,7 +407,23 @@ static bool import_count_keys(struct import *import)
         import_read_memory(import);
     }
     import->total = cli_databases_sum(&import->databases, true);
+    import_has_restarted(import); /* notes the run IDs */
     return true;
+}
+
+bool import_has_restarted(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, id;
+    uint64_t before = import->run_ids;
+    import->run_ids = 0;
+    for (size_t i = 0; i < import->source_count; i++) {
+        import_open_source(import, &import->sources[i], 0);
+        redisReply *reply = import_ask_optional(import, argv, 2);
+        if (reply_text(reply, &info) && reply_field(info, "run_id", &id))
+            import->run_ids = crc64(import->run_ids, id.data, id.len);
+        freeReplyObject(reply);
+    }
+    return before != 0 && before != import->run_ids;
 }
 
 void import_find_databases(struct import *import)

@@ -202,6 +202,26 @@ Test(console_follow, a_database_that_gets_its_first_keys_at_the_prompt_is_copied
     terminal_end(terminal);
 }
 
+Test(console_follow, changes_at_the_prompt_stop_the_import, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync), *node = node_start_owner("");
+    for (int restarts = 1; restarts >= 0; restarts--) {
+        node_expect(source, "OK", "SET key old");
+        struct terminal *terminal = terminal_start(200, 30, "", "%s -p %d import %s --follow",
+            console_path(), node_port(node), node_address(source));
+        terminal_wait(terminal, 30000, "Copy them?");
+        if (restarts) {
+            node_kill(source);
+            node_restart(source);
+        } else {
+            node_expect(node, "OK", "SET key new");
+        }
+        terminal_press(terminal, "y Enter");
+        terminal_wait(terminal, 30000, restarts ? "the source has restarted" : "has received keys");
+        terminal_end(terminal);
+    }
+}
+
 Test(console_follow, resume_prints_the_command_that_starts_over, VARIANT_TEST)
 {
     struct node *source = node_start("%s", quick_sync);
