@@ -668,9 +668,7 @@ static void plan_build_note_absent_replicas(
     }
 }
 
-/* Once Redis has received a key, its leftovers look like the keys of an interrupted move. */
-static bool plan_build_check_loaded_imports(
-    const struct model *model, int target, struct error *error)
+bool plan_check_loaded_imports(const struct model *model, int target, struct error *error)
 {
     for (unsigned s = 0; model->nodes[target]->has_only_loaded_imports && s < SLOT_COUNT; s++)
         if (model->slots[s].importing_at == target && open_slots_is_leftover(model, s))
@@ -703,7 +701,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
-            !plan_build_check_loaded_imports(model, to, error) ||
+            !plan_check_loaded_imports(model, to, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
                                         !plan_build_check_replicas(model, &move, error)))) {
             plan_free(plan);

@@ -37,6 +37,9 @@ void plan_finish_moves(struct plan *plan, const struct model *model);
 /* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
  * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
+/* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
+ * they look like the keys of an interrupted move. */
+bool plan_check_loaded_imports(const struct model *model, int target, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);

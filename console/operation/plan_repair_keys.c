@@ -47,6 +47,8 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
+    if (!repair->plan->merges && !plan_check_loaded_imports(repair->model, owner, repair->error))
+        return false;
     if (!repair->model->nodes[from]->says_ok)
         plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
@@ -130,6 +132,8 @@ bool plan_repair_move_keys(const struct repair *repair)
                 "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
                 "again",
                 finding->name);
+        if (!repair->plan->merges && !plan_check_loaded_imports(model, to, repair->error))
+            return false;
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
         step->keys = model_node_count_strays(model->nodes[from], &set);
         step->bytes = -1;
