@@ -307,18 +307,36 @@ static bool nodes_conf_overwrite(struct nodes_conf *conf, struct bytes text)
     return pwrite(conf->fd, text.data, text.len, 0) == (ssize_t)text.len;
 }
 
+/* Frees the blocks and the inode of the reserve. False: there is none. */
+static bool nodes_conf_release_reserve(struct nodes_conf *conf)
+{
+    if (conf->reserve < 0)
+        return false;
+    close(conf->reserve);
+    conf->reserve = -1;
+    return true;
+}
+
+/* A process that starts on a full disk has no reserve, but the file that it has read may have room. */
+static bool nodes_conf_overwrite_loaded(struct nodes_conf *conf, struct bytes text)
+{
+    struct stat info;
+    if (conf->size > 0 || !nodes_conf_is_writable(conf) || fstat(conf->fd, &info) != 0)
+        return false;
+    conf->size = (size_t)info.st_size;
+    return nodes_conf_overwrite(conf, text);
+}
+
 bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, struct error *error)
 {
     char block[BLOCK];
     if (nodes_conf_overwrite(conf, text))
         return !sync || nodes_conf_sync(conf, error);
-    if (text.len <= BLOCK)
-        text =
-            nodes_conf_pad(text, (text.len + LENGTH_STEP - 1) / LENGTH_STEP * LENGTH_STEP, block);
-    if (!nodes_conf_replace(conf, text, sync, error) &&
-        (conf->reserve < 0 || ftruncate(conf->reserve, 0) != 0 ||
-            !nodes_conf_replace(conf, text, sync, error)))
-        return false;
+    size_t len = (text.len + LENGTH_STEP - 1) / LENGTH_STEP * LENGTH_STEP;
+    struct bytes padded = text.len <= BLOCK ? nodes_conf_pad(text, len, block) : text;
+    if (!nodes_conf_replace(conf, padded, sync, error) &&
+        !(nodes_conf_release_reserve(conf) && nodes_conf_replace(conf, padded, sync, error)))
+        return nodes_conf_overwrite_loaded(conf, text) && (!sync || nodes_conf_sync(conf, error));
     nodes_conf_reserve(conf, text.len + SPARE);
     return true;
 }

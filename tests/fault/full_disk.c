@@ -200,3 +200,14 @@ Test(full_disk, replica_keeps_little_in_memory, VARIANT_TEST)
     kill_and_restart(replica);
     node_expect(replica, "last", "GET k");
 }
+
+Test(full_disk, a_cluster_node_starts_without_room_for_a_new_nodes_conf, CASE_TEST)
+{
+    const char *disk = small_disk_mount(1000);
+    struct node *node = node_start_owner("cluster-config-file %s/nodes.conf\n", disk);
+    const char *id = node_id(node);
+    node_kill(node);
+    small_disk_fill(disk);
+    node_restart(node);
+    cr_expect_str_eq(node_id(node), id);
+}
