@@ -126,9 +126,9 @@ static int restore_look_for_obstacles(struct restore *restore)
 
 /* Damage that restore_check has reported ends only that file. Returns false. */
 static bool restore_fail_to_read(
-    const struct restore_file *file, const struct error *error, struct cli_keys *keys)
+    const struct restore_file *file, int64_t read, const struct error *error, struct cli_keys *keys)
 {
-    if (!file->is_damaged && keys->failure[0] == '\0')
+    if ((!file->is_damaged || read < file->readable) && keys->failure[0] == '\0')
         text_print(keys->failure, sizeof keys->failure,
             "a file has changed or become unreadable since it was checked, so the restore is "
             "incomplete: %s",
@@ -136,9 +136,9 @@ static bool restore_fail_to_read(
     return false;
 }
 
-/* Restores the next key of the file. False: there is none. */
+/* Restores the next key of the file, after `read` others. False: there is none. */
 static bool restore_write_next(struct restore *restore, const struct restore_file *file,
-    struct cli_rdb *input, struct cli_keys *keys)
+    struct cli_rdb *input, int64_t read, struct cli_keys *keys)
 {
     struct rdb_record record;
     struct buffer payload = { 0 };
@@ -148,14 +148,14 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     restore_note_progress(restore, keys);
     do {
         if (!cli_rdb_next(input, &record, &error))
-            return restore_fail_to_read(file, &error, keys);
+            return restore_fail_to_read(file, read, &error, keys);
         if (record.kind == RDB_RECORD_END)
             return false;
     } while (record.kind != RDB_RECORD_KEY);
     restore->now = client_wall_clock(); /* with REPLACE, an expired copy would delete the key */
     if (!restore_wants(restore, file, input, &record.key, &counter))
         return rdb_skip_value(&input->reader, &record.key, &error) || cli_rdb_fail(input, &error) ||
-               restore_fail_to_read(file, &error, keys);
+               restore_fail_to_read(file, read, &error, keys);
     bool ok = rdb_skip_to_payload(
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
@@ -168,13 +168,14 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
                 .freq = record.key.freq });
     }
     buffer_free(&payload);
-    return ok || cli_rdb_fail(input, &error) || restore_fail_to_read(file, &error, keys);
+    return ok || cli_rdb_fail(input, &error) || restore_fail_to_read(file, read, &error, keys);
 }
 
 /* Open files, which are read in turn. */
 struct restore_inputs {
     struct cli_rdb open[OPEN_MAX_FILES];
     const struct restore_file *files[OPEN_MAX_FILES]; /* NULL: free */
+    int64_t read[OPEN_MAX_FILES];                     /* keys */
     size_t next;                                      /* the file that is opened next */
 };
 
@@ -186,12 +187,13 @@ static bool restore_open_next(
         const struct restore_file *file = &restore->source.files[inputs->next++];
         struct cli_rdb *input = &inputs->open[place];
         if (cli_rdb_open(input, file->path, false, &error) &&
-            (file->is_damaged || input->modified_ns == file->modified_ns ||
+            (input->modified_ns == file->modified_ns ||
                 error_set(&error, "%s was modified", input->name))) {
             inputs->files[place] = file;
+            inputs->read[place] = 0;
         } else {
             cli_rdb_close(input);
-            restore_fail_to_read(file, &error, keys);
+            restore_fail_to_read(file, 0, &error, keys);
         }
     }
     return inputs->files[place] != NULL;
@@ -211,7 +213,8 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
             struct cli_rdb *input = &inputs->open[i];
             uint64_t before = cli_rdb_position(input);
             more = true;
-            bool got = restore_write_next(restore, inputs->files[i], input, keys);
+            bool got =
+                restore_write_next(restore, inputs->files[i], input, inputs->read[i]++, keys);
             restore->position += got;
             done += cli_rdb_position(input) - before;
             if (!got) {

@@ -185,6 +185,7 @@ static void restore_check_file(struct restore *restore, struct restore_file *fil
         buffer_printf(
             &restore->damage, "%s; %s can be read\n", error.text, format_keys(&count, keys));
     file->is_damaged = !ok;
+    file->readable = keys;
     file->modified_ns = input.modified_ns;
     restore->files_bytes += (int64_t)input.size;
     cli_rdb_close(&input);

@@ -15,6 +15,7 @@ struct restore_file {
     char digest[CLI_RDB_DIGEST_MAX]; /* SHA-256; empty: not known */
     /* Set by restore_check. */
     bool is_damaged;
+    int64_t readable; /* keys */
     int64_t modified_ns;
     /* Set by restore_find_duplicates. */
     bool has_duplicates; /* another file has some of its keys, too */
