@@ -216,9 +216,13 @@ static void import_check_plan(struct import *import)
 {
     struct error error;
     client_run_until(import->client, import_never, NULL, 1); /* notices closed connections */
+    import_find_databases(import); /* adds the current counts to those of the plan */
     if (import_has_restarted(import))
         import_keep_failure(import, "the source has restarted since the plan was made: make sure "
                                     "that it still has its keys");
+    else if (import->total > 0 && cli_databases_sum(&import->databases, true) == import->total)
+        import_keep_failure(
+            import, "the source has no keys any more, although it had some when the plan was made");
     else if (import->follow && !import->replace && !model_poll_refresh(import->cli->model, &error))
         import_keep_failure(import, error.text);
     else if (import->follow && !import->replace && import->cli->model->keys > 0)

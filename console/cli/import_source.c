@@ -415,15 +415,20 @@ bool import_has_restarted(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, id;
     uint64_t before = import->run_ids;
+    size_t known = 0;
     import->run_ids = 0;
     for (size_t i = 0; i < import->source_count; i++) {
         import_open_source(import, &import->sources[i], 0);
         redisReply *reply = import_ask_optional(import, argv, 2);
-        if (reply_text(reply, &info) && reply_field(info, "run_id", &id))
+        if (reply_text(reply, &info) && reply_field(info, "run_id", &id)) {
             import->run_ids = crc64(import->run_ids, id.data, id.len);
+            known++;
+        }
         freeReplyObject(reply);
     }
-    return before != 0 && before != import->run_ids;
+    if (known < import->source_count)
+        import->run_ids = 0;
+    return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
 void import_find_databases(struct import *import)

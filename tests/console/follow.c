@@ -204,20 +204,22 @@ Test(console_follow, a_database_that_gets_its_first_keys_at_the_prompt_is_copied
 
 Test(console_follow, changes_at_the_prompt_stop_the_import, CASE_TEST)
 {
+    static const char *const reports[] = { "the source has restarted", "has no keys any more",
+        "has received keys" };
     struct node *source = node_start("%s", quick_sync), *node = node_start_owner("");
-    for (int restarts = 1; restarts >= 0; restarts--) {
+    for (int i = 0; i < 3; i++) {
         node_expect(source, "OK", "SET key old");
         struct terminal *terminal = terminal_start(200, 30, "", "%s -p %d import %s --follow",
             console_path(), node_port(node), node_address(source));
         terminal_wait(terminal, 30000, "Copy them?");
-        if (restarts) {
+        if (i == 0) {
             node_kill(source);
             node_restart(source);
         } else {
-            node_expect(node, "OK", "SET key new");
+            node_expect(i == 1 ? source : node, "OK", i == 1 ? "FLUSHALL" : "SET key new");
         }
         terminal_press(terminal, "y Enter");
-        terminal_wait(terminal, 30000, restarts ? "the source has restarted" : "has received keys");
+        terminal_wait(terminal, 30000, reports[i]);
         terminal_end(terminal);
     }
 }
