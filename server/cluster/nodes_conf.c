@@ -278,7 +278,10 @@ static bool nodes_conf_replace(
         close(fd);
         return false;
     }
-    nodes_conf_close_old(conf->fd);
+    if (conf->reserve >= 0)
+        nodes_conf_close_old(conf->fd);
+    else
+        close(conf->fd); /* the new reserve needs its room */
     conf->fd = fd;
     conf->size = text.len;
     conf->unsynced = !sync;
