@@ -58,7 +58,7 @@ struct backup {
     struct backup_folder folder;
     struct backup_shard *shards; /* owned */
     size_t count, waiting;       /* shards; those that are being copied */
-    json_t *offsets;             /* owned; of the primaries when the backup began, by their IDs */
+    json_t *offsets;             /* owned; of the primaries when the attempt began, by their IDs */
     struct slot_set missing;     /* the slots without an owner */
     time_t begun;
     int64_t started; /* client_now(): of the copy */
@@ -92,6 +92,7 @@ static bool backup_have_all_caught_up(void *context)
 static void backup_wait_for_replicas(struct backup *backup)
 {
     const struct model *model = backup->cli->model;
+    json_decref(backup->offsets);
     backup->offsets = json_object();
     for (size_t i = 0; i < model->node_count; i++)
         if (!model->nodes[i]->replica)
@@ -504,6 +505,7 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
         cli_print(backup->cli, "%s; retrying:\n", backup->error.text);
         backup_folder_close(&backup->folder);
         backup->error.text[0] = '\0';
+        backup_wait_for_replicas(backup); /* they need the keys that have moved meanwhile */
         if (!backup_choose(backup))
             break;
         backup_print_plan(backup);
