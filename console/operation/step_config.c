@@ -1,6 +1,7 @@
 /* Sets a directive at all nodes of the plan, or at none. Their values are asked for first, because
  * they may have changed since the plan was made: config_change.h keeps them for `config undo`. */
 #include "common/memory.h"
+#include "common/number.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
@@ -105,10 +106,38 @@ static bool step_config_knows_maxclients(struct operation *operation)
     return true;
 }
 
+/* A node of the plan whose maxmemory the step would lower below what it uses, because its limit and
+ * its data have grown since the plan was made; or PLAN_NO_NODE. */
+static int step_config_find_outgrown(const struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    const struct model *model = operation->options.model;
+    int64_t limit;
+    if (model == NULL || strcmp(step->directive, "maxmemory") != 0 ||
+        !number_parse_size(bytes_of(step->value), &limit) || limit == 0)
+        return PLAN_NO_NODE;
+    for (int i = 0; i < (int)operation->plan.node_count; i++) {
+        int index = model_find_id(model, &operation->plan.nodes[i].id);
+        const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        if (node != NULL && finding_counted_memory(node) > limit &&
+            (node->figures.memory_max == 0 || node->figures.memory_max > limit))
+            return i;
+    }
+    return PLAN_NO_NODE;
+}
+
 void step_config(struct operation *operation)
 {
     const struct plan *plan = &operation->plan;
     const struct plan_step *step = step_current(operation);
+    int outgrown = step_config_find_outgrown(operation);
+    if (outgrown != PLAN_NO_NODE) {
+        step_end(operation, OPERATION_FAILED,
+            "maxmemory was not changed: %s now uses more than %s, so it could evict keys. Run "
+            "slotctl check again",
+            step_node_name(operation, outgrown), step->value);
+        return;
+    }
     struct step_config *config = operation->config = memory_alloc_zeroed(1, sizeof *config);
     config->from = json_object();
     config->to = json_object();
