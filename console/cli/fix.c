@@ -29,21 +29,30 @@ static bool fix_is_loss(const struct finding *finding)
     return strcmp(finding->row->name, "keys-lost") == 0;
 }
 
+static bool fix_is_named(const struct fix *fix, const struct finding *finding)
+{
+    for (int i = 0; i < fix->arguments->count; i++)
+        if (strcmp(fix->arguments->words[i], finding->row->name) == 0)
+            return true;
+    return false;
+}
+
+static bool fix_is_in_range(const struct fix *fix, const struct finding *finding)
+{
+    return slot_set_is_empty(&fix->range) ||
+           (finding->slots != NULL && slot_set_overlaps(finding->slots, &fix->range));
+}
+
 /* Whether the user wants this repaired: the findings named, or all but notes. A finding caused by
  * another goes away with its cause, unless only this one can be repaired. */
 static bool fix_is_wanted(const struct fix *fix, const struct finding *finding)
 {
-    const struct cli_arguments *arguments = fix->arguments;
-    bool named = false, effect = finding->cause != NULL;
-    if (fix_is_loss(finding) ||
-        (!slot_set_is_empty(&fix->range) &&
-            (finding->slots == NULL || !slot_set_overlaps(finding->slots, &fix->range))))
+    bool effect = finding->cause != NULL;
+    if (fix_is_loss(finding) || !fix_is_in_range(fix, finding))
         return false;
-    for (int i = 0; i < arguments->count; i++)
-        named |= strcmp(arguments->words[i], finding->row->name) == 0;
-    if (arguments->count == 0)
+    if (fix->arguments->count == 0)
         return finding->severity != FINDING_NOTE && !effect;
-    return named &&
+    return fix_is_named(fix, finding) &&
            (!effect || (finding->repair != REPAIR_NONE && finding->cause->repair == REPAIR_NONE));
 }
 
@@ -350,6 +359,21 @@ static void fix_print_losses(struct fix *fix)
     }
 }
 
+/* A named finding may only be the effect of another, in which case nothing was done about it. */
+static void fix_leave_effects(struct fix *fix)
+{
+    const struct findings *findings = &fix->cli->model->findings;
+    struct error why;
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = findings->items[i];
+        if (finding->cause == NULL || !fix_is_named(fix, finding) || !fix_is_in_range(fix, finding))
+            continue;
+        error_set(&why, "its cause, %s, must be repaired first: %s", finding->cause->row->name,
+            finding->cause->text);
+        fix_leave(fix, finding, why.text);
+    }
+}
+
 static void fix_print_end(const struct fix *fix)
 {
     const struct findings *findings = &fix->cli->model->findings;
@@ -391,6 +415,8 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     fix_wait_for_named(&fix);
     fix.repairs = json_array();
     int code = fix_all(&fix);
+    if (code == CLI_DONE && fix.done == 0 && fix.failed == 0)
+        fix_leave_effects(&fix);
     fix_print_losses(&fix);
     cli_set(cli, "repairs", fix.repairs);
     if (code != CLI_DONE)
