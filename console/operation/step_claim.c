@@ -136,7 +136,13 @@ static void step_claim_on_view(
             operation->agreed = false;
             address_format(operation->disagreement, &line->address);
         }
+        bool is_replica = node == step->node && (model_view_own(&view)->flags & NODE_REPLICA);
         model_view_free(&view);
+        if (is_replica) { /* it would accept ADDSLOTS */
+            step_end(operation, OPERATION_FAILED, "%s is now a replica: run slotctl fix again",
+                step_node_name(operation, node));
+            return;
+        }
     }
     if (--operation->waiting > 0)
         return;
