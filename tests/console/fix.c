@@ -547,3 +547,54 @@ Test(console_fix, a_full_node_takes_more_clients)
     node_expect(cluster->nodes[0], "[maxclients, 200]", "CONFIG GET maxclients");
     terminal_end(terminal);
 }
+
+/* --- plans that are outdated when the user confirms them --- */
+
+static struct terminal *show_repair(struct node *node, const char *finding)
+{
+    struct terminal *terminal =
+        terminal_start(200, 30, "", "%s -p %d fix %s", console_path(), node_port(node), finding);
+    terminal_wait(terminal, 60000, "Run this plan?");
+    return terminal;
+}
+
+static void expect_stop(struct terminal *terminal, const char *reason)
+{
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, reason);
+    terminal_end(terminal);
+}
+
+Test(console_fix, a_node_that_has_become_a_replica_gets_no_slots, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "CLUSTER DELSLOTS 0");
+    wait_until(20000, strcmp(node_text(replica, "CLUSTER DELSLOTS 0"), "OK") != 0);
+    struct terminal *terminal = show_repair(primary, "slots-without-owner");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave"));
+    expect_stop(terminal, "is now a replica");
+}
+
+Test(console_fix, maxmemory_is_not_lowered_below_what_a_node_uses, CASE_TEST)
+{
+    struct node *node = node_start_owner("maxmemory-policy volatile-lru\n");
+    node_expect(node, "8000001", "SETRANGE first 8000000 x");
+    node_expect(node, "OK", "CONFIG SET maxmemory 8mb");
+    struct terminal *terminal = show_repair(node, "memory-full");
+    node_expect(node, "OK", "CONFIG SET maxmemory 100mb");
+    node_expect(node, "30000001", "SETRANGE second 30000000 x");
+    expect_stop(terminal, "maxmemory was not changed");
+}
+
+Test(console_fix, a_named_finding_that_awaits_its_cause_is_reported, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("cluster-node-timeout 500\n");
+    struct node *owner = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(
+        owner, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot_of_key(BYTES("{a}")), node_id(target));
+    node_kill(target);
+    wait_until(30000, slotctl("-p %d fix slots-open --yes", node_port(owner)) == 1 &&
+                          slotctl_printed("its cause, slots-not-served"));
+}
