@@ -83,7 +83,7 @@ struct cli {
         *harmless; /* owned; names of Redis commands that needn't be confirmed, as far as known */
     const struct cli_command *command; /* the running one */
     bool operating;                    /* a plan is running */
-    bool follows_loss;              /* the last plans have succeeded, but see plan.follows_loss */
+    bool may_have_lost_keys;           /* a plan with may_have_lost_keys has succeeded */
     bool move_failed;               /* a plan that moves slots has begun, and has not succeeded */
     struct operation_file *file;    /* of a command with several plans; NULL: each gets its own */
     struct connections connections; /* see cli_connection */

@@ -316,10 +316,10 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
                    ? cli_plan_operate(cli, plan)
                    : CLI_NOT_CONFIRMED;
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
-    cli->follows_loss |= plan->follows_loss && code == CLI_DONE && !cli->options.dry_run;
-    /* resume and fix run further plans, and report this at their end. */
-    if (plan->follows_loss && code == CLI_DONE && !cli->options.dry_run && cli->file == NULL &&
-        plan->step_count > 0 && plan->finding[0] == '\0')
+    bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;
+    cli->may_have_lost_keys |= reports_loss;
+    /* resume and fix run further plans, and report the loss when they end. */
+    if (reports_loss && cli->file == NULL && plan->step_count > 0 && plan->finding[0] == '\0')
         code = cli_fail(cli, CLI_PROBLEM,
             "the plan has succeeded, but keys may have been lost earlier: see above");
     plan_free(plan);

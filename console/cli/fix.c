@@ -267,7 +267,7 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     }
     cli_print(cli, "%s\n", finding->text);
     fix_report(fix, finding, cli->options.dry_run ? "planned" : "repaired", "");
-    bool loses = plan.loses_keys || plan.follows_loss;
+    bool loses = plan.loses_keys || plan.may_have_lost_keys;
     fix->emptied += fix_count_empty_slots(&plan);
     *code = cli_plan_run(cli, &plan);
     fix->done += *code == CLI_DONE;

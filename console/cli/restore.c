@@ -7,10 +7,8 @@
 #include "console/cli/cli_replicas.h"
 
 #include "common/memory.h"
-#include "common/number.h"
 #include "common/text.h"
 #include "common/words.h"
-#include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"

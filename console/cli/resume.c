@@ -189,7 +189,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *outer = cli->file;
     cli->file = file;
     snprintf(name, sizeof name, "operation %u", entry->number);
-    cli->follows_loss = cli->move_failed = false;
+    cli->may_have_lost_keys = cli->move_failed = false;
     code = batch_run_lines(cli, name, lines);
     if (code == CLI_DONE && !back && !cli->options.dry_run &&
         json_object_size(json_object_get(entry->about, "empties")) > 0)
@@ -218,7 +218,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         : code == CLI_NOT_CONFIRMED ? OPERATION_RUNNING
                                     : OPERATION_FAILED,
         cli->error);
-    if (code == CLI_DONE && cli->follows_loss)
+    if (code == CLI_DONE && cli->may_have_lost_keys)
         return cli_fail(cli, CLI_PROBLEM,
             "the operation has been %s, but keys may have been lost: see above",
             back ? "undone" : "finished");

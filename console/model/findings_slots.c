@@ -444,16 +444,16 @@ static void findings_advise_on_leftovers(
         text_print(counts, sizeof counts, "the copy has %s, and the owner has %s. ",
             format_keys(&copied_text, copied), format_keys(&owned_text, owned));
     memcpy(command, finding->advice, sizeof command);
-    bool is_slotd = !model->nodes[holder]->has_only_loaded_imports;
+    bool has_flushslot = !model->nodes[holder]->imported_keys_are_from_rdb;
     finding_advise(finding,
         "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
         "the "
         "merge stops at a key whose value differs. To discard it, run %s on %s for each %s, then "
         "fix and SAVE; keys "
         "that exist only in the copy are lost. For the affected slots, see %s on %s",
-        counts, command, is_slotd ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
-        is_slotd ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists",
-        is_slotd ? "cluster_leftover_slots in INFO" : "CLUSTER NODES", name.text);
+        counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
+        has_flushslot ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists",
+        has_flushslot ? "cluster_leftover_slots in INFO" : "CLUSTER NODES", name.text);
 }
 
 /* If the owner is down, the holder's keys have been counted only as strays. */

@@ -376,13 +376,13 @@ static void key_count_take_open(struct counting *counting, const redisReply *rep
         counting->count->model->open_keys[counting->slot] = (int32_t)counting->sum->keys;
 }
 
-static void key_count_take_commands(struct counting *counting, const redisReply *reply)
+static void key_count_take_commandstats(struct counting *counting, const redisReply *reply)
 {
     struct model *model = counting->count->model;
     int node = model_find_id(model, &counting->node);
     struct bytes info, calls;
     if (node != MODEL_NOBODY)
-        model->nodes[node]->has_only_loaded_imports =
+        model->nodes[node]->imported_keys_are_from_rdb =
             reply_text(reply, &info) && !reply_field(info, "cmdstat_restore-asking", &calls);
 }
 
@@ -397,7 +397,7 @@ static void key_count_ask_origin(struct model_key_count *count, int index, unsig
         node_id_equal(&node->id, &count->origin_asked))
         return;
     count->origin_asked = node->id;
-    key_count_send(count, index, 0, slot, key_count_take_commands, argv, 2);
+    key_count_send(count, index, 0, slot, key_count_take_commandstats, argv, 2);
 }
 
 static void key_count_ask_open(struct model_key_count *count, unsigned slot)

@@ -273,7 +273,7 @@ struct model_node {
     struct slot_set leftovers;
     /* Redis imports the slots of others in which it has loaded keys. True if, at the last count, the
      * node had loaded an RDB file and had received no key from MIGRATE since its start. */
-    bool has_only_loaded_imports;
+    bool imported_keys_are_from_rdb;
     struct model_load load;
     char refusal[160];  /* why the primary of this replica refuses it, see refusals.h */
     int64_t changed_at; /* client_now() when a console last announced a change to the node */

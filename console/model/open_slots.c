@@ -25,7 +25,7 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot)
     return state->importing_at != MODEL_NOBODY && state->owner != MODEL_NOBODY &&
            state->owner != state->importing_at && state->migrating_to == MODEL_NOBODY &&
            (slot_set_has(&model->nodes[state->importing_at]->leftovers, slot) ||
-               (model->nodes[state->importing_at]->has_only_loaded_imports &&
+               (model->nodes[state->importing_at]->imported_keys_are_from_rdb &&
                    model->open_keys[slot] > 0));
 }
 

@@ -110,9 +110,9 @@ struct plan {
     struct plan_step *steps; /* owned */
     size_t step_count, step_capacity;
     enum plan_failover_mode mode; /* of a failover */
-    bool has_consent;             /* of a failover: it needs --accept-loss, and was given it */
+    bool accepts_loss;            /* of a failover: it needs --accept-loss, and was given it */
     bool loses_keys;              /* the user has accepted that */
-    bool follows_loss;            /* keys of its slots may be lost already; the notes say so */
+    bool may_have_lost_keys;      /* keys of its slots may be lost already; the notes say so */
     bool evicts;                  /* see plan_would_evict; the notes say so */
     enum plan_eviction eviction;
     bool replace;         /* of a reshard: overwrite keys that the target already has */

@@ -668,9 +668,9 @@ static void plan_build_note_absent_replicas(
     }
 }
 
-bool plan_check_loaded_imports(const struct model *model, int target, struct error *error)
+bool plan_check_redis_leftovers(const struct model *model, int target, struct error *error)
 {
-    for (unsigned s = 0; model->nodes[target]->has_only_loaded_imports && s < SLOT_COUNT; s++)
+    for (unsigned s = 0; model->nodes[target]->imported_keys_are_from_rdb && s < SLOT_COUNT; s++)
         if (model->slots[s].importing_at == target && open_slots_is_leftover(model, s))
             return error_set(error,
                 "%s has a copy of slot %u that may be outdated. Merge or discard it before you "
@@ -685,7 +685,7 @@ static void plan_build_note_restart(struct plan *plan, const struct model *model
     int node = interrupted_find_restarted(model);
     if (node == MODEL_NOBODY)
         return;
-    plan->follows_loss = true;
+    plan->may_have_lost_keys = true;
     plan_note(plan,
         "warning: %s has restarted during an unfinished move (see slotctl resume), and had no "
         "append-only "
@@ -701,7 +701,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
-            !plan_check_loaded_imports(model, to, error) ||
+            !plan_check_redis_leftovers(model, to, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
                                         !plan_build_check_replicas(model, &move, error)))) {
             plan_free(plan);

@@ -39,7 +39,7 @@ void plan_finish_moves(struct plan *plan, const struct model *model);
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
 /* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
  * they look like the keys of an interrupted move. */
-bool plan_check_loaded_imports(const struct model *model, int target, struct error *error);
+bool plan_check_redis_leftovers(const struct model *model, int target, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);

@@ -174,7 +174,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->steps[0].copy = (int)recovery.copy;
         plan->steps[0].accepts_loss = accepts_loss && (endangers || recovery.lost_has_more ||
                                                           recovery.evicts || recovery.strays > 0);
-        plan->has_consent = plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
+        plan->accepts_loss =
+            plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
@@ -227,7 +228,7 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
 bool plan_failover_check_consent(
     const struct model *model, const struct plan *plan, struct error *error)
 {
-    if (plan->mode == PLAN_FAILOVER_PLAIN || plan->has_consent)
+    if (plan->mode == PLAN_FAILOVER_PLAIN || plan->accepts_loss)
         return true;
     int replica = model_find_id(model, &plan->nodes[plan->steps[0].node].id),
         primary = plan_primary_of(model, replica);
@@ -258,7 +259,7 @@ static void plan_failover_write_command(const struct plan *plan, struct buffer *
 {
     static const char *const options[] = { "", " --force", " --takeover" };
     buffer_printf(out, "failover %s%s%s", plan->nodes[plan->steps[0].node].id.text,
-        options[plan->mode], plan->has_consent ? " --accept-loss" : "");
+        options[plan->mode], plan->accepts_loss ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_failover_texts = { "failover", plan_failover_write_summary,

@@ -47,7 +47,7 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
-    if (!repair->plan->merges && !plan_check_loaded_imports(repair->model, owner, repair->error))
+    if (!repair->plan->merges && !plan_check_redis_leftovers(repair->model, owner, repair->error))
         return false;
     if (!repair->model->nodes[from]->says_ok)
         plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
@@ -132,7 +132,7 @@ bool plan_repair_move_keys(const struct repair *repair)
                 "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
                 "again",
                 finding->name);
-        if (!repair->plan->merges && !plan_check_loaded_imports(model, to, repair->error))
+        if (!repair->plan->merges && !plan_check_redis_leftovers(model, to, repair->error))
             return false;
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
         step->keys = model_node_count_strays(model->nodes[from], &set);

@@ -262,7 +262,7 @@ static void plan_reshard_note_lost_keys(struct plan *plan, const struct model *m
             slot_set_remove(&slots, s);
     if (slot_set_is_empty(&slots))
         return;
-    plan->follows_loss = true;
+    plan->may_have_lost_keys = true;
     plan_note(plan,
         "warning: keys of %s may be lost. If the target took over during the move, it has deleted "
         "the keys that had arrived. If its former primary is still down, copy that node's files "

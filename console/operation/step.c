@@ -272,7 +272,7 @@ static void step_end_succeeded(struct operation *operation)
     if (operation->keys_evicted > 0)
         snprintf(lost, sizeof lost, ", with %s lost to eviction",
             format_keys(&keys, operation->keys_evicted));
-    else if (operation->plan.follows_loss)
+    else if (operation->plan.may_have_lost_keys)
         snprintf(lost, sizeof lost, ", but keys may have been lost earlier");
     if (operation->held_up > 0)
         snprintf(noticed, sizeof noticed, "; clients waited at most %s",

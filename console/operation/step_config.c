@@ -108,7 +108,7 @@ static bool step_config_knows_maxclients(struct operation *operation)
 
 /* A node of the plan whose maxmemory the step would lower below what it uses, because its limit and
  * its data have grown since the plan was made; or PLAN_NO_NODE. */
-static int step_config_find_outgrown(const struct operation *operation)
+static int step_config_find_over_limit(const struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
     const struct model *model = operation->options.model;
@@ -130,12 +130,12 @@ void step_config(struct operation *operation)
 {
     const struct plan *plan = &operation->plan;
     const struct plan_step *step = step_current(operation);
-    int outgrown = step_config_find_outgrown(operation);
-    if (outgrown != PLAN_NO_NODE) {
+    int over_limit = step_config_find_over_limit(operation);
+    if (over_limit != PLAN_NO_NODE) {
         step_end(operation, OPERATION_FAILED,
             "maxmemory was not changed: %s now uses more than %s, so it could evict keys. Run "
             "slotctl check again",
-            step_node_name(operation, outgrown), step->value);
+            step_node_name(operation, over_limit), step->value);
         return;
     }
     struct step_config *config = operation->config = memory_alloc_zeroed(1, sizeof *config);

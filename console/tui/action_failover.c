@@ -68,7 +68,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     choice_dialog_set_warning(dialog, "%s", plan_losses(&plan));
     choice_dialog_add_text(dialog, "%s", summary.data);
     choice_dialog_add_text(dialog, "%s", plan.notes);
-    if (plan.has_consent)
+    if (plan.accepts_loss)
         choice_dialog_add_row(dialog, (int)mode | ACCEPTS_LOSS, -1,
             "Accept the loss: take over although more than the last writes may be lost");
     else
