@@ -320,8 +320,8 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli->may_have_lost_keys |= reports_loss;
     /* resume and fix run further plans, and report the loss when they end. */
     if (reports_loss && cli->file == NULL && plan->step_count > 0 && plan->finding[0] == '\0')
-        code = cli_fail(cli, CLI_PROBLEM,
-            "the plan has succeeded, but keys may have been lost earlier: see above");
+        code = cli_fail(
+            cli, CLI_PROBLEM, "the plan succeeded, but keys may have been lost earlier: see above");
     plan_free(plan);
     return code;
 }

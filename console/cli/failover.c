@@ -50,8 +50,8 @@ const struct cli_command failover_command = {
         "JSON documents is refused; with another implementation of JSON, they may "
         "differ. A Valkey replica is refused if it would delete keys in the slots of other "
         "shards.) Use --force if the primary is down and no replica has taken over "
-        "automatically: writes that had not reached the replica are lost. If the replica was "
-        "disconnected earlier, you also need --accept-loss. --takeover is "
+        "automatically: writes that had not reached the replica are lost. If the replica is "
+        "outdated, you also need --accept-loss. --takeover is "
         "the last resort when most primaries are down: there is no vote, so two nodes "
         "may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },

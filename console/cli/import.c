@@ -203,15 +203,15 @@ static struct error import_describe_strays(const struct import *import)
     struct error text;
     struct format keys;
     error_set(&text,
-        "%s could not be copied: nodes of the source have such keys in slots that they don't own, "
-        "where clients can't access them. Run slotctl fix on the source%s",
+        "%s could not be copied: the source has keys on nodes that don't own their slots, where "
+        "clients can't access them. Run slotctl fix on the source%s",
         format_keys(&keys, import->strays),
         import->follow ? " before you switch over; this import then copies them"
                        : ", and then import again");
     return text;
 }
 
-/* The prompt may have been open for a long time. */
+/* Fails if the source or this cluster has changed while the user was reading the plan. */
 static void import_check_plan(struct import *import)
 {
     struct error error;
@@ -268,8 +268,8 @@ static int import_copy_all(void *context)
         import_follow_run(follow, &total);
     if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
         cli_announce(cli,
-            "warning: unless you have repaired the source meanwhile, the cluster lacks the %s that "
-            "clients of the source couldn't access",
+            "warning: unless you have repaired the source meanwhile, this cluster is missing the "
+            "%s that could not be copied",
             format_keys(&count, import->strays));
     import_follow_free(follow);
     if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
@@ -360,9 +360,9 @@ static int import_refuse_to_follow(const struct import *import)
     buffer_free(&line);
     buffer_free(&words);
     return cli_fail(cli, CLI_PROBLEM,
-        "nothing was written, because this cluster has %s. --follow overwrites and deletes keys "
-        "here when the source does, so it only runs with --replace, and can't be resumed. Keys "
-        "that were deleted at the source since an earlier import will remain here",
+        "nothing was written, because this cluster has %s. --follow applies every write and "
+        "deletion at the source to this cluster, so it only runs with --replace, and can't be "
+        "resumed. Keys that were deleted at the source since an earlier import will remain here",
         format_keys(&count, cli->model->keys));
 }
 
@@ -471,9 +471,8 @@ const struct cli_command import_command = {
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
-        "that clients of the source can't reach are left out, and can't always be counted, so "
-        "repair what slotctl check finds "
-        "there first.\n"
+        "that clients of the source can't reach are skipped, and slotctl can't always detect them, "
+        "so run slotctl check on the source first.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "
         "standard input, or SIGUSR1). The import finishes when it has copied everything and the "

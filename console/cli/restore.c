@@ -276,8 +276,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
         return cli_fail(cli, CLI_PROBLEM,
             "%s key%s skipped: %s\n"
             "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len "
-            "and client-query-buffer-limit, "
-            "and restore with --missing",
+            "and client-query-buffer-limit, then restore with --missing",
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
             format_bytes(&bytes, (int64_t)restore->largest));

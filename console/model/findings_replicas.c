@@ -333,11 +333,11 @@ static void findings_find_surplus(
         struct finding *finding =
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
         if (model_surplus_keys(model, model->nodes[i]) > 0)
-            finding_advise(
-                finding, "run SAVE on the replica and copy its RDB file, because a full sync "
-                         "deletes these keys. If clients miss keys, slotctl restore FILE --missing "
-                         "brings them back; if the primary can't store them, fail over to the "
-                         "replica. If nobody needs them, stop the replica, and replace it");
+            finding_advise(finding,
+                "run SAVE on the replica and copy its RDB file, because a full sync "
+                "deletes these keys. If keys are missing, slotctl restore FILE --missing restores "
+                "them; if the primary can't store them, fail over to the "
+                "replica. If you don't need them, stop the replica and replace it");
         else
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync deletes such "

@@ -447,10 +447,9 @@ static void findings_advise_on_leftovers(
     bool has_flushslot = !model->nodes[holder]->imported_keys_are_from_rdb;
     finding_advise(finding,
         "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
-        "the "
-        "merge stops at a key whose value differs. To discard it, run %s on %s for each %s, then "
-        "fix and SAVE; keys "
-        "that exist only in the copy are lost. For the affected slots, see %s on %s",
+        "the merge stops at a key whose value differs. To discard it, run %s on %s for each %s, "
+        "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost. "
+        "For the affected slots, see %s on %s",
         counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
         has_flushslot ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists",
         has_flushslot ? "cluster_leftover_slots in INFO" : "CLUSTER NODES", name.text);

@@ -80,7 +80,7 @@ bool recovery_has_followed(const struct model_node *node, const struct model_nod
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
 }
 
-/* Whether a connected replica lacks more than it would if it had just been polled earlier. */
+/* A small lag only means that the replica was polled before its primary. */
 static bool recovery_is_far_behind(
     const struct model_node *primary, const struct model_node *replica)
 {

@@ -92,7 +92,7 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
     operation_file_free_all(&entries);
 }
 
-/* uptime_in_seconds is the difference of two whole seconds, so it may be almost one too low. */
+/* uptime_in_seconds may be up to one second too low, so this assumes the earliest possible start. */
 static bool interrupted_has_restarted(
     const struct operation_entry *entry, const struct model_node *node)
 {

@@ -97,8 +97,8 @@ static void operation_file_set_aside(int folder, unsigned number, struct error *
         (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0;
     if (is_renamed && told->text[0] != '\0')
         error_set(told,
-            "several operations can't be resumed, because their files are damaged; these were "
-            "saved as operations/*.damaged. If slots were left open, slotctl fix closes them");
+            "several operations can't be resumed, because their files are damaged; the files were "
+            "renamed to operations/*.damaged. If slots were left open, slotctl fix closes them");
     else if (is_renamed)
         error_set(told,
             "the file of operation %u is damaged, so it can't be resumed; it was saved as "

@@ -687,9 +687,8 @@ static void plan_build_note_restart(struct plan *plan, const struct model *model
         return;
     plan->may_have_lost_keys = true;
     plan_note(plan,
-        "warning: %s has restarted during an unfinished move (see slotctl resume), and had no "
-        "append-only "
-        "file, so it may have lost keys in any of its slots",
+        "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
+        "append-only file, so it may have lost keys in any of its slots",
         finding_node_name(model, node).text);
 }
 

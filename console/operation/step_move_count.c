@@ -134,8 +134,8 @@ static void step_count_end(struct operation *operation)
     count->done = true;
     if (count->missing > 0 && count->has_restarted) {
         text_print(move->failure, sizeof move->failure,
-            "%s of %s may be lost: %s restarted during the move, and has that many fewer than %s "
-            "sent",
+            "%s of %s may be lost: %s restarted during the move, and doesn't have all the keys "
+            "that %s sent",
             format_keys(&keys, count->missing), format_slots(&count->fewer).text, target, source);
         move->failing = count->are_lost = true;
         move->failed_at = move->target;
