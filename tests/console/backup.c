@@ -249,6 +249,13 @@ static void existing_keys_are_not_overwritten(void)
 
 TEST_BOTH(console_backup, existing_keys_are_not_overwritten)
 
+static void back_up_with_redis_cli(struct node *node, const char *name)
+{
+    folder_make(folder(name));
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster backup %s %s", node_address(node),
+        folder(name));
+}
+
 /* The keys of an open slot are in two files. */
 Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
 {
@@ -265,9 +272,7 @@ Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
         node_expect(owner, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(other));
         node_expect(owner, "OK", "MIGRATE 127.0.0.1 %d %smoves 0 30000", node_port(other), tags[i]);
     }
-    folder_make(folder("cli"));
-    shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster backup %s %s", node_address(owner),
-        folder("cli"));
+    back_up_with_redis_cli(owner, "cli");
     cr_expect_eq(
         slotctl("-p %d restore %s --yes", node_port(one), folder("cli")), 0, "%s", slotctl_output);
     node_expect(one, "4", "DBSIZE");
@@ -275,9 +280,7 @@ Test(console_backup, keys_of_open_slots_are_restored, VARIANT_TEST)
     /* The copy in a slot that is only importing may be outdated. */
     node_expect(owner, "OK", "CLUSTER SETSLOT %u STABLE", slot_of_key(BYTES("{b}")));
     node_expect(one, "OK", "FLUSHALL");
-    folder_make(folder("half"));
-    shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster backup %s %s", node_address(owner),
-        folder("half"));
+    back_up_with_redis_cli(owner, "half");
     cr_expect_eq(
         slotctl("-p %d restore %s --yes", node_port(one), folder("half")), 1, "%s", slotctl_output);
     node_expect(one, "3", "DBSIZE");
