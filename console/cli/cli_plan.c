@@ -8,6 +8,7 @@
 #include "console/client/client.h"
 #include "console/client/read_only.h"
 #include "console/client/reply.h"
+#include "console/model/baseline.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
@@ -52,29 +53,26 @@ struct plan_run {
     json_t *events;
 };
 
-bool cli_plan_confirm(struct cli *cli, const char *question)
+static bool cli_plan_check_baseline(struct cli *cli, const struct baseline *baseline)
 {
-    return cli_plan_confirm_loss(cli, "", question);
-}
-
-/* Nodes may have joined or left while the prompt was waiting for an answer. */
-static bool cli_plan_check_members(struct cli *cli)
-{
-    if (cli->model == NULL)
-        return true;
-    uint64_t before = cli->model->membership_changes;
+    struct error change;
+    model_poll_ask_settings(cli->model);
     if (!model_poll_refresh_reachable(cli->model)) {
         cli_fail(cli, CLI_NOT_CONFIRMED, "interrupted: nothing was changed");
         return false;
     }
-    if (cli->model->membership_changes != before)
-        cli_fail(cli, CLI_NOT_CONFIRMED,
-            "nothing was changed, because nodes have joined or left the cluster since you were "
-            "asked: run the command again");
-    return cli->model->membership_changes == before;
+    if (baseline_holds(baseline, cli->model, &change))
+        return true;
+    cli_fail(cli, CLI_NOT_CONFIRMED,
+        "this was not run, because the cluster has changed since you were asked: %s. Run the "
+        "command again",
+        change.text);
+    return false;
 }
 
-bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *question)
+/* baseline: what the question is based on; NULL: no cluster. */
+static bool cli_plan_ask(
+    struct cli *cli, const struct baseline *baseline, const char *loss, const char *question)
 {
     char *answer = NULL;
     size_t size = 0;
@@ -83,6 +81,7 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
         cli_fail(cli, CLI_NOT_CONFIRMED, "%s", error.text);
         return false;
     }
+    fflush(stdout);
     if (cli->options.yes)
         return true;
     if (cli->options.json || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
@@ -91,7 +90,6 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
             cli->command->verbatim ? " before the command's arguments" : "");
         return false;
     }
-    fflush(stdout);
     if (loss[0] != '\0')
         fprintf(stderr, "Warning: %s\n", loss);
     fprintf(stderr, "%s [y/N] ", question);
@@ -100,7 +98,20 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
     free(answer);
     if (!yes)
         cli_fail(cli, CLI_NOT_CONFIRMED, "not confirmed: nothing was changed");
-    return yes && cli_plan_check_members(cli);
+    return yes && (baseline == NULL || cli_plan_check_baseline(cli, baseline));
+}
+
+bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *question)
+{
+    struct baseline *baseline = cli->model != NULL ? baseline_take(cli->model, NULL) : NULL;
+    bool is_confirmed = cli_plan_ask(cli, baseline, loss, question);
+    free(baseline);
+    return is_confirmed;
+}
+
+bool cli_plan_confirm(struct cli *cli, const char *question)
+{
+    return cli_plan_confirm_loss(cli, "", question);
 }
 
 static void cli_plan_end_progress(struct plan_run *run)
@@ -297,7 +308,8 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
     struct buffer text = { 0 };
-    struct slot_set moved;
+    struct slot_set moved, named = plan_named_slots(plan);
+    struct baseline *baseline = baseline_take(cli->model, &named);
     int code = CLI_DONE;
     plan_moved_slots(plan, &moved);
     if (!slot_set_is_empty(&moved)) {
@@ -312,9 +324,10 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli_set(cli, "plan", plan_to_json(plan));
     if (!cli->options.dry_run && plan->step_count > 0)
         code = !cli_plan_check_eviction(cli, plan) ? CLI_PROBLEM
-               : cli_plan_confirm_loss(cli, plan_losses(plan), "Run this plan?")
+               : cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?")
                    ? cli_plan_operate(cli, plan)
                    : CLI_NOT_CONFIRMED;
+    free(baseline);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;
     cli->may_have_lost_keys |= reports_loss;

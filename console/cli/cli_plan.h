@@ -10,7 +10,7 @@
 int cli_plan_run(struct cli *cli, struct plan *plan);
 
 /* Asks for confirmation at the terminal, unless --yes was given. Returns false and stores the error
- * if the answer is not yes. */
+ * if the answer is not yes, or if the cluster has changed meanwhile (baseline.h). */
 bool cli_plan_confirm(struct cli *cli, const char *question);
 /* The same, but unless `loss` is "", the line "Warning: LOSS" comes right before the question. The
  * dashboard shows that line at the top of its dialog. */

@@ -19,6 +19,7 @@
 enum {
     INTERVAL_MS = 1000,
     LIMIT_MS = 2000,
+    RETURN_MS = 1000,    /* for the answer of a lost node that may be back */
     MERGE_DELAY_MS = 15, /* from an answer to the merge, plus half a millisecond per node */
     NODES_A_MS = 2,      /* paces a poll of all nodes: 200 answers at once would be 10 MB */
 };
@@ -232,7 +233,7 @@ static bool poll_has_reached_all(void *context)
 {
     const struct refreshing *refreshing = context;
     const struct model *model = refreshing->model;
-    bool all = true;
+    bool all = !model->cluster_changed;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         all &= node->probe == NULL || model_node_is_lost(node) ||
@@ -244,7 +245,11 @@ static bool poll_has_reached_all(void *context)
 bool model_poll_refresh_reachable(struct model *model)
 {
     struct refreshing refreshing = { model, model_poll_request_round(model) };
-    return client_run_until(model->poll->probing.client, poll_has_reached_all, &refreshing, -1);
+    struct client *client = model->poll->probing.client;
+    int64_t end = client_now() + RETURN_MS;
+    if (!client_run_until(client, poll_is_refreshed, &refreshing, RETURN_MS) && client_now() < end)
+        return false;
+    return client_run_until(client, poll_has_reached_all, &refreshing, -1);
 }
 
 bool model_poll_refresh(struct model *model, struct error *error)

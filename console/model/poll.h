@@ -27,8 +27,8 @@ uint64_t model_poll_request_round(struct model *model);
 /* For code without a loop of its own: runs the loop until such a round is complete. False if no
  * node answered; the error is that of the first node. */
 bool model_poll_refresh(struct model *model, struct error *error);
-/* The same, but doesn't wait for nodes that are lost already, each of which could take the whole
- * time limit. The replies may not have been merged yet. False: it was interrupted. */
+/* The same, but waits only a second for nodes that are lost already, which could take the whole
+ * time limit. New figures may not have been merged yet. False: it was interrupted. */
 bool model_poll_refresh_reachable(struct model *model);
 
 /* Adds all further answers to this recording, which must outlive the model. NULL stops

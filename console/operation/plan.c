@@ -40,6 +40,15 @@ void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
             slot_set_add_all(slots, plan->steps[i].slots);
 }
 
+struct slot_set plan_named_slots(const struct plan *plan)
+{
+    struct slot_set slots = { { 0 } };
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].slots != NULL)
+            slot_set_add_all(&slots, plan->steps[i].slots);
+    return slots;
+}
+
 bool plan_risks_restart(const struct plan *plan, int node)
 {
     for (size_t i = 0; i < plan->step_count; i++) {

@@ -294,6 +294,8 @@ const char *plan_measure_name(enum plan_measure measure);
 
 /* Slots that move, their keys and bytes; -1: not known. */
 void plan_moved_slots(const struct plan *plan, struct slot_set *slots);
+/* The slots that any step names. */
+struct slot_set plan_named_slots(const struct plan *plan);
 /* Whether keys move from or to this node of the plan, and a restart could lose them. */
 bool plan_risks_restart(const struct plan *plan, int node);
 /* The slots that a node of the plan gives away. */

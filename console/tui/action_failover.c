@@ -3,6 +3,7 @@
 #include "console/tui/action.h"
 
 #include "common/memory.h"
+#include "console/model/baseline.h"
 #include "console/model/format.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_failover.h"
@@ -40,11 +41,11 @@ static void action_failover_start(struct tui *tui, void *context, int answer)
         tui_show_message(tui, MODEL_BAD, "that node is no longer a member of the cluster");
         return;
     }
-    if (!action_failover_plan(tui->model, node, answer, &plan, &error)) {
+    if (action_failover_plan(tui->model, node, answer, &plan, &error) &&
+        plan_failover_check_consent(tui->model, &plan, &error))
+        tasks_start(tui->tasks, &plan);
+    else
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
-        return;
-    }
-    tasks_start(tui->tasks, &plan);
     plan_free(&plan);
 }
 
@@ -94,6 +95,7 @@ static void action_failover_confirm(struct tui *tui, int node, const enum plan_f
         action_failover_offer(tui, dialog, node, PLAN_FAILOVER_FORCE, &error);
     struct candidate *candidate = memory_alloc_zeroed(1, sizeof *candidate);
     candidate->id = model->nodes[node]->id;
+    choice_dialog_set_baseline(dialog, baseline_take(model, NULL));
     choice_dialog_open(tui, dialog, action_failover_start, candidate);
 }
 

@@ -6,6 +6,7 @@
 #include "console/tui/app.h"
 #include "console/tui/node_text.h"
 #include "console/tui/scroll.h"
+#include "console/tui/tasks.h"
 #include <ncurses.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -32,6 +33,7 @@ struct choice_dialog {
     int text_hidden;   /* how many more there are */
     void (*answer)(struct tui *tui, void *context, int value);
     void *context;
+    struct baseline *baseline; /* owned; NULL: the answer is valid in any state */
 };
 
 struct choice_dialog *choice_dialog_new(const char *title)
@@ -75,6 +77,11 @@ void choice_dialog_add_row(
     va_end(args);
 }
 
+void choice_dialog_set_baseline(struct choice_dialog *dialog, struct baseline *baseline)
+{
+    dialog->baseline = baseline;
+}
+
 void choice_dialog_prefer_row(struct choice_dialog *dialog)
 {
     dialog->scroll.cursor = dialog->row_count - 1;
@@ -83,6 +90,7 @@ void choice_dialog_prefer_row(struct choice_dialog *dialog)
 static void choice_dialog_close(struct tui *tui, void *state)
 {
     struct choice_dialog *dialog = state;
+    free(dialog->baseline);
     free(dialog->context);
     free(dialog->rows);
     buffer_free(&dialog->text);
@@ -164,10 +172,13 @@ static void choice_dialog_choose(struct tui *tui, struct choice_dialog *dialog, 
     int value = dialog->rows[row].value;
     void *context = dialog->context;
     void (*answer)(struct tui *, void *, int) = dialog->answer;
+    struct baseline *baseline = dialog->baseline;
     dialog->context = NULL;
+    dialog->baseline = NULL;
     tui_close_dialog(tui);
-    if (value != CHOICE_NOTHING)
+    if (value != CHOICE_NOTHING && (baseline == NULL || tasks_check_baseline(tui->tasks, baseline)))
         answer(tui, context, value);
+    free(baseline);
     free(context);
 }
 

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+struct baseline;
 struct choice_dialog;
 struct tui;
 
@@ -22,6 +23,8 @@ void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format,
  * the text, as an index in the model; -1: none. */
 void choice_dialog_add_row(struct choice_dialog *dialog, int value, int shard, const char *format,
     ...) __attribute__((format(printf, 4, 5)));
+/* Makes the dialog refuse its answer unless the baseline still holds. Takes ownership of it. */
+void choice_dialog_set_baseline(struct choice_dialog *dialog, struct baseline *baseline);
 /* Puts the cursor on the last row that was added, for when that is the best answer and changes
  * nothing yet. */
 void choice_dialog_prefer_row(struct choice_dialog *dialog);

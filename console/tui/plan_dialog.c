@@ -3,6 +3,7 @@
 #include "console/tui/plan_dialog.h"
 
 #include "common/memory.h"
+#include "console/model/baseline.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/operation_file.h"
@@ -30,9 +31,9 @@ enum { PLAN_FRAME = 2 };
 struct plan_dialog {
     const char *title;
     plan_dialog_planner *make;
-    void *request;               /* owned */
-    struct plan plan;            /* without steps if there is no plan; the reason is in `error` */
-    uint64_t membership_changes; /* of the model, when the plan was made */
+    void *request;             /* owned */
+    struct plan plan;          /* without steps if there is no plan; the reason is in `error` */
+    struct baseline *baseline; /* owned; of the plan */
     struct error error;
     struct address new_node; /* polled before the plan is made */
     bool added_seed;         /* the node is in the model only for this dialog */
@@ -53,7 +54,9 @@ static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
     operation_file_note_others(&plan);
     plan_free(&dialog->plan);
     dialog->plan = plan;
-    dialog->membership_changes = tui->model->membership_changes;
+    struct slot_set named = plan_named_slots(&plan);
+    free(dialog->baseline);
+    dialog->baseline = baseline_take(tui->model, &named);
     return true;
 }
 
@@ -93,6 +96,7 @@ static void plan_dialog_close(struct tui *tui, void *state)
     if (dialog->added_seed)
         model_drop_seed(tui->model, &dialog->new_node);
     plan_free(&dialog->plan);
+    free(dialog->baseline);
     free(dialog->request);
     free(dialog);
 }
@@ -285,11 +289,8 @@ static bool plan_dialog_is_cut(struct tui *tui, void *state)
 static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
-    if (dialog->membership_changes == tui->model->membership_changes)
+    if (tasks_check_baseline(tui->tasks, dialog->baseline))
         tasks_start(tui->tasks, &dialog->plan);
-    else
-        tui_show_message(tui, MODEL_BAD,
-            "nothing was changed: nodes have joined or left since the plan was made");
     tui_close_dialog(tui);
 }
 

@@ -5,6 +5,7 @@
 #include "console/client/read_only.h"
 
 #include "common/memory.h"
+#include "console/model/baseline.h"
 #include "console/model/changes.h"
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
@@ -134,6 +135,16 @@ bool tasks_may_start(struct tasks *tasks)
     if (tasks->operation == NULL)
         return true;
     tui_show_message(tasks->tui, MODEL_BAD, "an operation is already running: press 8 to see it");
+    return false;
+}
+
+bool tasks_check_baseline(struct tasks *tasks, const struct baseline *baseline)
+{
+    struct error change;
+    if (baseline_holds(baseline, tasks->tui->model, &change))
+        return true;
+    tui_show_message(
+        tasks->tui, MODEL_BAD, "the plan is outdated and was not run: %s", change.text);
     return false;
 }
 

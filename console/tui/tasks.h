@@ -5,6 +5,7 @@
 
 #include "console/operation/operation.h"
 
+struct baseline;
 struct tasks;
 struct tui;
 
@@ -28,6 +29,8 @@ struct tasks *tasks_new(struct tui *tui);
 void tasks_free(struct tasks *tasks);
 /* False, with a message, if an operation is running, the past is shown, or slotctl is read-only. */
 bool tasks_may_start(struct tasks *tasks);
+/* False, with a message, if the cluster has changed since a plan was made. */
+bool tasks_check_baseline(struct tasks *tasks, const struct baseline *baseline);
 /* Starts the plan. False, with a message, if an operation is running. */
 bool tasks_start(struct tasks *tasks, const struct plan *plan);
 /* The running operation; NULL: none. */

@@ -171,16 +171,13 @@ Test(console_config, a_change_without_a_reply_can_be_undone, CASE_TEST)
     struct node *node = cluster->nodes[1];
     int port = cluster_first_port(cluster);
     cr_assert_eq(slotctl("-p %d --yes config set masteruser ann", port), 0, "%s", slotctl_output);
-    struct terminal *terminal =
-        terminal_start(300, 24, "", "%s -p %d --timeout 4.5 config set masteruser --at %d -- -bob",
-            console_path(), port, node_port(node));
-    terminal_wait(terminal, SHOW_MS, "Change it?");
+    slotctl_hold(scratch_printf(
+        "-p %d --timeout 4.5 config set masteruser --at %d -- -bob", port, node_port(node)));
     node_pause(node);
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "may have the new value");
-    terminal_wait(terminal, SHOW_MS, "4.5 s");
+    slotctl_release();
+    cr_expect(slotctl_printed("may have the new value") && slotctl_printed("4.5 s"), "%s",
+        slotctl_output);
     node_resume(node);
-    terminal_end(terminal);
     cr_expect_eq(slotctl("-p %d --dry-run config undo", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("new: masteruser ann"), "%s", slotctl_output);
 }

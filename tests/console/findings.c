@@ -482,7 +482,7 @@ static void an_old_replica_replaces_no_newer_keys(void)
         0, "%s", slotctl_output);
     terminal_press(terminal, "y Enter");
     terminal_wait(terminal, FINDING_LIMIT_MS, "ended: ");
-    cr_expect(terminal_shows(terminal, "nothing was changed"), "%s", terminal_screen(terminal));
+    cr_expect(terminal_shows(terminal, "this was not run"), "%s", terminal_screen(terminal));
     cr_expect(node_has_role(primary, "master"));
     cr_expect_eq(node_integer(primary, "DBSIZE"), 1);
     terminal_end(terminal);

@@ -548,22 +548,7 @@ Test(console_fix, a_full_node_takes_more_clients)
     terminal_end(terminal);
 }
 
-/* --- plans that are outdated when the user confirms them --- */
-
-static struct terminal *show_repair(struct node *node, const char *finding)
-{
-    struct terminal *terminal =
-        terminal_start(200, 30, "", "%s -p %d fix %s", console_path(), node_port(node), finding);
-    terminal_wait(terminal, 60000, "Run this plan?");
-    return terminal;
-}
-
-static void expect_stop(struct terminal *terminal, const char *reason)
-{
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, 30000, reason);
-    terminal_end(terminal);
-}
+/* --- plans that are outdated when they run --- */
 
 Test(console_fix, a_node_that_has_become_a_replica_gets_no_slots, CASE_TEST)
 {
@@ -571,21 +556,10 @@ Test(console_fix, a_node_that_has_become_a_replica_gets_no_slots, CASE_TEST)
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "CLUSTER DELSLOTS 0");
     wait_until(20000, strcmp(node_text(replica, "CLUSTER DELSLOTS 0"), "OK") != 0);
-    struct terminal *terminal = show_repair(primary, "slots-without-owner");
+    slotctl_hold(scratch_printf("-p %d fix slots-without-owner", node_port(primary)));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_has_role(primary, "slave"));
-    expect_stop(terminal, "is now a replica");
-}
-
-Test(console_fix, maxmemory_is_not_lowered_below_what_a_node_uses, CASE_TEST)
-{
-    struct node *node = node_start_owner("maxmemory-policy volatile-lru\n");
-    node_expect(node, "8000001", "SETRANGE first 8000000 x");
-    node_expect(node, "OK", "CONFIG SET maxmemory 8mb");
-    struct terminal *terminal = show_repair(node, "memory-full");
-    node_expect(node, "OK", "CONFIG SET maxmemory 100mb");
-    node_expect(node, "30000001", "SETRANGE second 30000000 x");
-    expect_stop(terminal, "maxmemory was not changed");
+    cr_expect(slotctl_release() == 1 && slotctl_printed("is now a replica"), "%s", slotctl_output);
 }
 
 Test(console_fix, a_named_finding_that_awaits_its_cause_is_reported, CASE_TEST)

@@ -45,20 +45,6 @@ Test(console_membership, a_node_that_has_joined_another_cluster_is_not_added)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
-Test(console_membership, nothing_is_changed_if_a_node_joins_during_the_question)
-{
-    struct cluster *cluster = cluster_start(1, 1, "");
-    struct node *node = cluster_add_node(cluster, NULL), *replica = cluster->nodes[1];
-    struct terminal *terminal = ask(cluster, scratch_printf("remove %d", node_port(replica)));
-    cr_assert_eq(slotctl("-p %d --yes add %s", cluster_first_port(cluster), node_address(node)), 0,
-        "%s", slotctl_output);
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
-    cr_expect(terminal_shows(terminal, "have joined or left"), "%s", terminal_screen(terminal));
-    terminal_end(terminal);
-    cr_expect(node_has_role(replica, "slave"));
-}
-
 Test(console_membership, a_primary_that_one_node_has_forgotten_has_not_left, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "");

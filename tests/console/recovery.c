@@ -370,23 +370,7 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
 }
 
-static struct terminal *show_plan(const char *command, const char *question)
-{
-    struct terminal *terminal = terminal_start(
-        300, 40, "", "%s -p %d %s", console_path(), node_port(cluster->nodes[1]), command);
-    terminal_wait(terminal, SHOW_MS, question);
-    return terminal;
-}
-
-static void expect_refusal(struct terminal *terminal, const char *why)
-{
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, 60000, "ended: ");
-    cr_expect(terminal_shows(terminal, why), "%s", terminal_screen(terminal));
-    terminal_end(terminal);
-}
-
-/* Each plan is safe when it is shown, and is confirmed after the primary has failed or returned. */
+/* Each plan is safe when it is made, and runs after the primary has failed or returned. */
 Test(console_recovery, a_plan_is_checked_again_when_it_runs)
 {
     cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\nappendonly yes\n");
@@ -394,17 +378,17 @@ Test(console_recovery, a_plan_is_checked_again_when_it_runs)
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
     long long keys = node_integer(replica, "DBSIZE");
-    struct terminal *terminal =
-        show_plan(scratch_printf("remove %d", node_port(replica)), "Run this plan?");
+    int port = node_port(cluster->nodes[1]);
+    slotctl_hold(scratch_printf("-p %d remove %d", port, node_port(replica)));
     node_kill(primary);
-    expect_refusal(terminal, "may have the only copy");
+    cr_expect(
+        slotctl_release() == 1 && slotctl_printed("may have the only copy"), "%s", slotctl_output);
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 
-    terminal =
-        show_plan(scratch_printf("failover %d --takeover", node_port(replica)), "Run this plan?");
+    slotctl_hold(scratch_printf("-p %d failover %d --takeover", port, node_port(replica)));
     node_restart(primary);
     wait_until(20000, node_in_sync(replica, primary));
-    expect_refusal(terminal, "is back");
+    cr_expect(slotctl_release() == 1 && slotctl_printed("is back"), "%s", slotctl_output);
     cr_expect(node_has_role(replica, "slave"));
 }
 

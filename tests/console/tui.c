@@ -402,12 +402,6 @@ Test(tui, shows_that_a_move_has_failed_during_a_pause)
     terminal_wait(terminal, OPERATION_MS, "0 of 2 slots were moved");
 }
 
-static int count_job_polls(struct node *node)
-{
-    const char *line = node_info(node, "cmdstat_cluster|getslotmigrations");
-    return line != NULL ? atoi(line + strlen("calls=")) : 0;
-}
-
 /* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
 Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
 {
@@ -424,8 +418,9 @@ Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
     terminal_wait(terminal, SHOW_MS, "the slots move atomically");
     terminal_press(terminal, "Enter");
     wait_until(SHOW_MS, strstr(node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "snapshotting"));
-    int polls = count_job_polls(source) + 40; /* these take long enough to measure a rate */
-    wait_until(OPERATION_MS, count_job_polls(source) > polls);
+    int64_t polls = node_calls(source, "cluster|getslotmigrations") +
+                    40; /* these take long enough to measure a rate */
+    wait_until(OPERATION_MS, node_calls(source, "cluster|getslotmigrations") > polls);
     press(terminal, "8 p", "paused");
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
     const char *text = "20 keys moved of 40, about ", *shown;
@@ -596,6 +591,22 @@ Test(tui, runs_no_plan_from_before_a_node_has_joined, LONG_TEST)
     terminal_wait(terminal, OPERATION_MS, "7 nodes");
     press(terminal, "Enter", "nodes have joined or left");
     cr_expect(node_has_role(replica, "slave"));
+    quit(terminal);
+}
+
+Test(tui, starts_no_failover_from_before_a_restart, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *primary = owner(cluster, 0), *replica = cluster_replica_of(cluster, primary);
+    struct terminal *terminal = open_dashboard(cluster, 120, 40, "");
+    ask_for_failover(terminal);
+    node_kill(replica);
+    node_restart(replica);
+    node_expect(replica, "OK", "CONFIG RESETSTAT");
+    /* The second poll begins when the dashboard has read the replies to the first. */
+    wait_until(OPERATION_MS, node_calls(replica, "cluster|info") >= 2);
+    press(terminal, "Down Enter", "the plan is outdated");
+    cr_expect_eq(owner(cluster, 0), primary);
     quit(terminal);
 }
 

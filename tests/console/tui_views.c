@@ -193,13 +193,6 @@ static bool shows_load(struct terminal *terminal, struct node *owner, const char
     return terminal_shows(terminal, text);
 }
 
-static int64_t count_calls(struct node *node, const char *command)
-{
-    const char *field = scratch_printf("cmdstat_%s:calls=", command);
-    const char *found = strstr(node_text(node, "INFO commandstats"), field);
-    return found != NULL ? atoll(found + strlen(field)) : 0;
-}
-
 static void slots_have_heat(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
@@ -223,14 +216,14 @@ static void slots_have_heat(void)
         terminal_press(terminal, "c");
     } else {
         pid_t load = node_start_load(owner, "greeting");
-        int64_t polls = count_calls(owner, "cluster|nodes");
-        wait_until(SHOW_MS, count_calls(owner, "cluster|nodes") >= polls + 3);
-        cr_expect_eq(count_calls(owner, "monitor"), 0, "nobody has asked for it");
+        int64_t polls = node_calls(owner, "cluster|nodes");
+        wait_until(SHOW_MS, node_calls(owner, "cluster|nodes") >= polls + 3);
+        cr_expect_eq(node_calls(owner, "monitor"), 0, "nobody has asked for it");
         terminal_press(terminal, ":");
         enter(terminal, "hot-keys", "running HOTKEYS or MONITOR for a second on each");
         terminal_wait(terminal, SHOW_MS, "commands per slot, estimated from a sample");
         terminal_wait(terminal, SHOW_MS, "/s in slot 12714");
-        cr_expect_gt(count_calls(owner, "monitor"), 0);
+        cr_expect_gt(node_calls(owner, "monitor"), 0);
         wait_until(SHOW_MS, strstr(node_text(owner, "CLIENT LIST"), "cmd=monitor") == NULL);
         node_end_load(load);
         press(terminal, "c", "traffic per slot");

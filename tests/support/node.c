@@ -481,6 +481,13 @@ int64_t node_info_number(struct node *node, const char *field)
     return value != NULL ? strtoll(value, NULL, 10) : -1;
 }
 
+int64_t node_calls(struct node *node, const char *command)
+{
+    const char *field = scratch_printf("cmdstat_%s:calls=", command);
+    const char *found = strstr(node_text(node, "INFO commandstats"), field);
+    return found != NULL ? atoll(found + strlen(field)) : 0;
+}
+
 bool node_info_is(struct node *node, const char *field, const char *value)
 {
     const char *is = node_info(node, field);

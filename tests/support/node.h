@@ -113,6 +113,8 @@ struct client *node_client(struct node *node);
 const char *node_info(struct node *node, const char *field);
 int64_t node_info_number(struct node *node, const char *field);
 bool node_info_is(struct node *node, const char *field, const char *value);
+/* How often the node has run a command, such as "cluster|info", according to INFO commandstats. */
+int64_t node_calls(struct node *node, const char *command);
 /* Waits until exactly `count` clients are blocked (INFO's blocked_clients). */
 void node_wait_blocked(struct node *node, int count);
 /* Waits until no rewrite of the AOF runs or is scheduled. */

@@ -4,9 +4,11 @@
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include "tests/support/writer.h"
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -151,6 +153,46 @@ pid_t slotctl_start(const char *output, const char *line)
         _exit(127);
     }
     return pid;
+}
+
+static struct {
+    pid_t pid;
+    int output; /* a pipe that was full when slotctl started */
+} slotctl_held;
+
+static bool slotctl_is_writing(pid_t pid)
+{
+    char call[64] = "";
+    FILE *file = fopen(scratch_printf("/proc/%d/syscall", (int)pid), "r");
+    cr_assert_not_null(file);
+    bool has_read = fgets(call, sizeof call, file) != NULL;
+    fclose(file);
+    return has_read && strstr(call, scratch_printf("%d 0x1 ", SYS_write)) == call;
+}
+
+void slotctl_hold(const char *line)
+{
+    int ends[2];
+    cr_assert_eq(pipe(ends), 0);
+    int size = fcntl(ends[1], F_SETPIPE_SZ, 1);
+    cr_assert_eq(write(ends[1], scratch_printf("%*s", size, ""), (size_t)size), size);
+    slotctl_held.pid =
+        slotctl_start(scratch_printf("/dev/fd/%d", ends[1]), scratch_printf("--yes %s", line));
+    slotctl_held.output = ends[0];
+    close(ends[1]);
+    wait_until(SLOTCTL_LIMIT_MS, slotctl_is_writing(slotctl_held.pid));
+}
+
+int slotctl_release(void)
+{
+    static char text[100000];
+    int status;
+    FILE *output = fdopen(slotctl_held.output, "r");
+    text[fread(text, 1, sizeof text - 1, output)] = '\0';
+    fclose(output);
+    slotctl_output = text + strspn(text, " ");
+    waitpid(slotctl_held.pid, &status, 0);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 bool slotctl_has_ended(pid_t pid)

@@ -1,0 +1,105 @@
+/* A confirmation is valid only for the state of the cluster that the user was shown. */
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
+#include "tests/support/wait.h"
+
+TestSuite(console_confirmation, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+static const char quick_sync[] = "repl-diskless-sync-delay 0\n";
+
+static struct terminal *ask(struct cluster *cluster, const char *command)
+{
+    struct terminal *terminal = terminal_start(
+        250, 30, "", "%s -p %d %s", console_path(), cluster_first_port(cluster), command);
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "[y/N]");
+    return terminal;
+}
+
+static void confirm(struct terminal *terminal, const char *expected)
+{
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_assert(terminal_shows(terminal, expected), "%s: %s", expected, terminal_screen(terminal));
+    terminal_end(terminal);
+}
+
+Test(console_confirmation, changes_of_nodes_invalidate_it)
+{
+    struct cluster *cluster = cluster_start(1, 2, quick_sync);
+    struct node *primary = cluster->nodes[0], *removed = cluster->nodes[1],
+                *other = cluster->nodes[2], *added = cluster_add_node(cluster, NULL);
+    const char *remove = scratch_printf("remove %d", node_port(removed));
+
+    struct terminal *terminal = ask(cluster, remove);
+    node_kill(other);
+    confirm(terminal, "has stopped responding");
+
+    terminal = ask(cluster, remove);
+    node_restart(other);
+    confirm(terminal, "is back");
+
+    terminal = ask(cluster, remove);
+    node_kill(other);
+    node_restart(other);
+    confirm(terminal, "has restarted");
+
+    terminal = ask(cluster, remove);
+    node_expect(other, "OK", "CONFIG SET maxmemory-policy allkeys-random");
+    confirm(terminal, "maxmemory-policy was changed on");
+
+    terminal = ask(cluster, remove);
+    cr_assert_eq(slotctl("-p %d --yes add %s", node_port(primary), node_address(added)), 0, "%s",
+        slotctl_output);
+    confirm(terminal, "have joined or left");
+
+    wait_until(20000, node_in_sync(other, primary));
+    terminal = ask(cluster, remove);
+    node_expect(other, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave"));
+    confirm(terminal, "ended: 4");
+    cr_expect(node_has_role(removed, "slave"));
+}
+
+Test(console_confirmation, only_changes_of_its_own_slots_invalidate_it, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *source = cluster->nodes[0], *other = cluster->nodes[2];
+    const char *ours = scratch_printf("reshard --to %d --range", node_port(cluster->nodes[1])),
+               *theirs = scratch_printf(
+                   "-p %d --yes reshard --to %d --range", node_port(source), node_port(other));
+
+    struct terminal *terminal = ask(cluster, scratch_printf("%s 0-1", ours));
+    cr_assert_eq(slotctl("%s 1", theirs), 0, "%s", slotctl_output);
+    confirm(terminal, "the ownership of slot 1 has changed");
+
+    terminal = ask(cluster, scratch_printf("%s 2", ours));
+    node_expect(other, "OK", "CLUSTER SETSLOT 2 IMPORTING %s", node_id(source));
+    confirm(terminal, "slot 2 was opened or closed");
+    node_expect(other, "OK", "CLUSTER SETSLOT 2 STABLE");
+
+    terminal = ask(cluster, scratch_printf("%s 2", ours));
+    cr_assert_eq(slotctl("%s 3", theirs), 0, "%s", slotctl_output);
+    confirm(terminal, "ended: 0");
+}
+
+/* Nodes with a `timeout` close the connections of a console that waits. */
+Test(console_confirmation, a_closed_connection_does_not_invalidate_it, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, quick_sync);
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("remove %d", node_port(cluster->nodes[1])));
+    for (int i = 0; i < 2; i++)
+        node_text(cluster->nodes[i], "CLIENT KILL TYPE normal");
+    confirm(terminal, "ended: 0");
+}
+
+Test(console_confirmation, maxmemory_is_not_lowered_below_what_a_node_uses_by_then, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "maxmemory-policy noeviction\nmaxmemory 20mb\n");
+    struct node *node = cluster_owner_of_key(cluster, "large");
+    node_expect(node, "OK", "CONFIG SET maxmemory 100mb");
+    struct terminal *terminal = ask(cluster, "fix settings-differ");
+    node_expect(node, "30000001", "SETRANGE large 30000000 x");
+    confirm(terminal, "maxmemory was not changed");
+}
