@@ -34,8 +34,8 @@
  * the same length. Spaces at the end of the last line ensure that.
  *
  * A new file needs room on the disk, and a node that can't save its votes has to exit. So that a
- * full disk does not cause that, space for the next text is reserved in an unnamed file, and
- * released when a save fails. */
+ * full disk does not cause that, blocks are reserved beyond the end of the file, and if there is no
+ * room for a new one, a text of any size is written over the old one, as Redis 7.0 always does. */
 #include "server/cluster/nodes_conf.h"
 
 #include "common/memory.h"
@@ -62,11 +62,11 @@ enum {
 
 struct nodes_conf {
     char *path, *temporary, *folder;
-    int fd;        /* of the file; holds the lock */
-    size_t size;   /* of the file; 0: not known yet */
-    bool unsynced; /* the text is not synced yet */
-    bool renamed;  /* the folder is not synced yet */
-    int reserve;   /* keeps room for the next text; -1: none */
+    int fd;         /* of the file; holds the lock */
+    size_t size;    /* of the file; 0: not known yet */
+    bool unsynced;  /* the text is not synced yet */
+    bool renamed;   /* the folder is not synced yet */
+    bool has_spare; /* SPARE bytes are reserved beyond its end */
 };
 
 static bool nodes_conf_is_named(int fd, const char *path)
@@ -113,16 +113,19 @@ static char *nodes_conf_folder_of(const char *path)
     return folder;
 }
 
-/* Keeps room for a text of this size, if there is any. */
-static void nodes_conf_reserve(struct nodes_conf *conf, size_t size)
+static bool nodes_conf_is_out_of_space(int code)
 {
-    if (conf->reserve < 0) {
-        conf->reserve = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-        if (conf->reserve >= 0)
-            unlink(conf->temporary);
-    }
-    if (conf->reserve >= 0)
-        (void)fallocate(conf->reserve, 0, 0, (off_t)size);
+    return code == ENOSPC || code == EDQUOT;
+}
+
+/* Leaves the blocks of the text alone: ext4 starts to write a renamed file only if they have not
+ * been allocated yet. A file system that can't reserve blocks isn't asked again. */
+static void nodes_conf_reserve(struct nodes_conf *conf)
+{
+    off_t end = (off_t)((conf->size + BLOCK - 1) / BLOCK * BLOCK);
+    conf->has_spare = conf->has_spare ||
+                      fallocate(conf->fd, FALLOC_FL_KEEP_SIZE, end, SPARE) == 0 ||
+                      !nodes_conf_is_out_of_space(errno);
 }
 
 struct nodes_conf *nodes_conf_open(const char *path, struct error *error)
@@ -141,8 +144,6 @@ struct nodes_conf *nodes_conf_open(const char *path, struct error *error)
     conf->folder = nodes_conf_folder_of(path);
     conf->temporary = memory_alloc(strlen(path) + sizeof(".tmp"));
     sprintf(conf->temporary, "%s.tmp", path);
-    conf->reserve = -1;
-    nodes_conf_reserve(conf, SPARE);
     return conf;
 }
 
@@ -264,90 +265,93 @@ bool nodes_conf_sync(struct nodes_conf *conf, struct error *error)
     return true;
 }
 
-static bool nodes_conf_replace(
+/* Returns 0, or errno with an error. */
+static int nodes_conf_replace(
     struct nodes_conf *conf, struct bytes text, bool sync, struct error *error)
 {
     int fd = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    if (fd < 0)
-        return error_set(error, "cannot create %s: %s", conf->temporary, strerror(errno));
-    if (!nodes_conf_write(fd, text) || (sync && fsync(fd) != 0) ||
+    if (fd < 0 || !nodes_conf_write(fd, text) || (sync && fsync(fd) != 0) ||
         flock(fd, LOCK_EX | LOCK_NB) != 0 || rename(conf->temporary, conf->path) != 0) {
-        error_set(error, "cannot save the cluster configuration file %s: %s", conf->path,
-            strerror(errno));
+        int code = errno;
+        if (fd < 0) {
+            error_set(error, "cannot create %s: %s", conf->temporary, strerror(code));
+            return code;
+        }
+        error_set(
+            error, "cannot save the cluster configuration file %s: %s", conf->path, strerror(code));
         unlink(conf->temporary);
         close(fd);
-        return false;
+        return code;
     }
-    if (conf->reserve >= 0)
-        nodes_conf_close_old(conf->fd);
-    else
-        close(conf->fd); /* the new reserve needs its room */
+    int old = conf->fd;
     conf->fd = fd;
     conf->size = text.len;
     conf->unsynced = !sync;
     conf->renamed = true;
-    return !sync || nodes_conf_sync(conf, error);
+    conf->has_spare = false;
+    nodes_conf_reserve(conf);
+    if (conf->has_spare)
+        nodes_conf_close_old(old);
+    else
+        close(old); /* its blocks are needed at once */
+    return 0;
 }
 
-/* Copies a text of at most one block, with spaces before its last newline to make it `len` long. */
-static struct bytes nodes_conf_pad(struct bytes text, size_t len, char block[BLOCK])
+/* Copies the text, with spaces before its last newline to make it at least `len` long. */
+static struct buffer nodes_conf_pad(struct bytes text, size_t len)
 {
-    memcpy(block, text.data, text.len - 1);
-    memset(block + text.len - 1, ' ', len - text.len);
-    block[len - 1] = '\n';
-    return (struct bytes){ block, len };
+    struct buffer padded = { 0 };
+    buffer_printf(&padded, "%.*s%*s\n", (int)text.len - 1, text.data,
+        len > text.len ? (int)(len - text.len) : 0, "");
+    return padded;
 }
 
-/* False: the text doesn't fit or can't be written, or the name no longer leads to the open file, as
- * after CONFIG SET dir. The file has to be replaced. */
+/* False: the text can't be written, or the name no longer leads to the open file, as after CONFIG
+ * SET dir. A longer text is written only if there are blocks for all of it. */
 static bool nodes_conf_overwrite(struct nodes_conf *conf, struct bytes text)
 {
-    char block[BLOCK];
-    if (conf->size > BLOCK || text.len > conf->size || !nodes_conf_is_named(conf->fd, conf->path))
+    bool grows = text.len > conf->size;
+    if (!nodes_conf_is_named(conf->fd, conf->path) ||
+        (grows && fallocate(conf->fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)text.len) != 0))
         return false;
-    text = nodes_conf_pad(text, conf->size, block);
+    struct buffer padded = nodes_conf_pad(text, conf->size);
+    bool is_written = pwrite(conf->fd, padded.data, padded.len, 0) == (ssize_t)padded.len;
+    conf->size = padded.len;
     conf->unsynced = true;
-    return pwrite(conf->fd, text.data, text.len, 0) == (ssize_t)text.len;
+    conf->has_spare &= !grows;
+    buffer_free(&padded);
+    return is_written;
 }
 
-/* Frees the blocks and the inode of the reserve. False: there is none. */
-static bool nodes_conf_release_reserve(struct nodes_conf *conf)
-{
-    if (conf->reserve < 0)
-        return false;
-    close(conf->reserve);
-    conf->reserve = -1;
-    return true;
-}
-
-/* A process that starts on a full disk has no reserve, but the file that it has read may have room. */
-static bool nodes_conf_overwrite_loaded(struct nodes_conf *conf, struct bytes text)
+/* The first save replaces the file, so that a node doesn't start in a read-only directory. */
+static bool nodes_conf_store(
+    struct nodes_conf *conf, struct bytes text, bool sync, struct error *error)
 {
     struct stat info;
-    if (conf->size > 0 || !nodes_conf_is_writable(conf) || fstat(conf->fd, &info) != 0)
-        return false;
+    if (conf->size <= BLOCK && text.len <= conf->size && nodes_conf_overwrite(conf, text))
+        return true;
+    size_t len = (text.len + LENGTH_STEP - 1) / LENGTH_STEP * LENGTH_STEP;
+    struct buffer padded = nodes_conf_pad(text, len <= BLOCK ? len : 0);
+    int code = nodes_conf_replace(conf, buffer_bytes(&padded), sync, error);
+    buffer_free(&padded);
+    if (!nodes_conf_is_out_of_space(code) || fstat(conf->fd, &info) != 0)
+        return code == 0;
     conf->size = (size_t)info.st_size;
     return nodes_conf_overwrite(conf, text);
 }
 
 bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, struct error *error)
 {
-    char block[BLOCK];
-    if (nodes_conf_overwrite(conf, text))
-        return !sync || nodes_conf_sync(conf, error);
-    size_t len = (text.len + LENGTH_STEP - 1) / LENGTH_STEP * LENGTH_STEP;
-    struct bytes padded = text.len <= BLOCK ? nodes_conf_pad(text, len, block) : text;
-    if (!nodes_conf_replace(conf, padded, sync, error) &&
-        !(nodes_conf_release_reserve(conf) && nodes_conf_replace(conf, padded, sync, error)))
-        return nodes_conf_overwrite_loaded(conf, text) && (!sync || nodes_conf_sync(conf, error));
-    nodes_conf_reserve(conf, text.len + SPARE);
-    return true;
+    if (!nodes_conf_store(conf, text, sync, error))
+        return false;
+    nodes_conf_reserve(conf);
+    return !sync || nodes_conf_sync(conf, error);
 }
 
 bool nodes_conf_is_writable(const struct nodes_conf *conf)
 {
     int fd = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    bool writable = (fd >= 0 && fsync(fd) == 0) || errno == ENOSPC || errno == EDQUOT;
+    bool writable = (fd >= 0 && fsync(fd) == 0) || nodes_conf_is_out_of_space(errno);
     if (fd >= 0) {
         unlink(conf->temporary);
         close(fd);
@@ -360,8 +364,6 @@ void nodes_conf_close(struct nodes_conf *conf)
     if (conf == NULL)
         return;
     close(conf->fd);
-    if (conf->reserve >= 0)
-        close(conf->reserve);
     free(conf->path);
     free(conf->temporary);
     free(conf->folder);

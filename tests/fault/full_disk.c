@@ -211,3 +211,24 @@ Test(full_disk, a_cluster_node_starts_without_room_for_a_new_nodes_conf, CASE_TE
     node_restart(node);
     cr_expect_str_eq(node_id(node), id);
 }
+
+/* Another process takes all room that becomes free. */
+Test(full_disk, a_large_nodes_conf_grows_on_a_full_disk, CASE_TEST)
+{
+    const char *disk = small_disk_mount(1000);
+    struct node *node = node_start_owner("cluster-config-file %s/nodes.conf\n", disk);
+    for (unsigned slot = 1; slot < 6000; slot += 2) { /* each adds 5 bytes */
+        if (slot > 2000 && slot % 100 == 1)
+            small_disk_fill(disk);
+        if (slot == 4001) {
+            node_kill(node);
+            node_restart(node);
+        }
+        node_expect(node, "OK", "CLUSTER DELSLOTS %u", slot);
+    }
+    node_expect(node, "OK", "CLUSTER SAVECONFIG");
+    node_kill(node);
+    node_restart(node);
+    cr_expect_str_eq(
+        info_field(node_text(node, "CLUSTER INFO"), "cluster_slots_assigned"), "13384");
+}
