@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -27,9 +28,12 @@ static void rdb_file_close(struct rdb_file *file)
 
 static char *rdb_file_temporary_name(const char *path)
 {
+    const char *slash = strrchr(path, '/');
+    int longest =
+        (slash != NULL ? (int)(slash + 1 - path) : 0) + NAME_MAX - (int)strlen(RDB_FILE_SUFFIX);
     size_t size = strlen(path) + sizeof(RDB_FILE_SUFFIX);
     char *name = memory_alloc(size);
-    snprintf(name, size, "%s%s", path, RDB_FILE_SUFFIX);
+    snprintf(name, size, "%.*s%s", longest, path, RDB_FILE_SUFFIX);
     return name;
 }
 

@@ -475,6 +475,16 @@ Test(persistence, aof_rewrites_fail_no_write)
 }
 
 /* It may be large, and the disk full. */
+Test(persistence, rdb_file_may_have_the_longest_name, CASE_TEST)
+{
+    struct node *node = node_start("dbfilename %0255d\n", 0);
+    node_expect(node, "OK", "SET k v");
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    node_restart(node);
+    node_expect(node, "v", "GET k");
+}
+
 Test(persistence, killed_save_leaves_no_file_behind)
 {
     if (!server_is_slotd())
