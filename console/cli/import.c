@@ -216,11 +216,11 @@ static void import_check_plan(struct import *import)
 {
     struct error error;
     client_run_until(import->client, import_never, NULL, 1); /* notices closed connections */
-    import_find_databases(import); /* adds the current counts to those of the plan */
+    import_find_databases(import);
     if (import_has_restarted(import))
         import_keep_failure(import, "the source has restarted since the plan was made: make sure "
                                     "that it still has its keys");
-    else if (import->total > 0 && cli_databases_sum(&import->databases, true) == import->total)
+    else if (import->total > 0 && cli_databases_sum(&import->databases, true) == 0)
         import_keep_failure(
             import, "the source has no keys any more, although it had some when the plan was made");
     else if (import->follow && !import->replace && !model_poll_refresh(import->cli->model, &error))
@@ -230,13 +230,43 @@ static void import_check_plan(struct import *import)
                                     "--follow could overwrite them");
 }
 
+/* Returns the exit code. */
+static int import_report(struct import *import, const struct cli_keys *total)
+{
+    struct cli *cli = import->cli;
+    struct error evictions;
+    if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
+        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
+    cli_set(cli, "refused", json_integer(total->refused.count));
+    if (import->failure[0] == '\0' && total->refused.count > 0)
+        return cli_keys_fail_refused(cli, total);
+    if (import->failure[0] == '\0' && import->strays > 0 && !import->follow &&
+        import->refusal.text[0] == '\0')
+        import->refusal = import_describe_strays(import);
+    if (import->failure[0] == '\0')
+        return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
+    if (import->follow)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s\nDon't switch over: the cluster may be missing writes. To start again, run the "
+            "import with --follow --replace. Keys deleted at the source in the meantime will "
+            "remain here.",
+            import->failure);
+    return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
+        import->failure,
+        import->replace ? ", but without --replace, so that newer values aren't overwritten. If a "
+                          "primary of this cluster has failed, it may have its old values again: "
+                          "only --replace overwrites those"
+                        : "");
+}
+
 static int import_copy_all(void *context)
 {
     struct import *import = context;
     struct cli *cli = import->cli;
     struct format size, count;
     struct cli_keys total;
-    struct error evictions;
     cli_keys_init(&total, cli, import->replace);
     import->largest = cli_keys_find_largest(cli);
     cli_room_begin(&import->room);
@@ -244,6 +274,8 @@ static int import_copy_all(void *context)
     if (import->failure[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "nothing was written, because %s", import->failure);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
+    if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
+        import_read_functions(import);
     if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))
         import_copy_attempts(import, &total);
     else
@@ -272,30 +304,7 @@ static int import_copy_all(void *context)
             "%s that could not be copied",
             format_keys(&count, import->strays));
     import_follow_free(follow);
-    if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
-        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
-    cli_set(cli, "refused", json_integer(total.refused.count));
-    if (import->failure[0] == '\0' && total.refused.count > 0)
-        return cli_keys_fail_refused(cli, &total);
-    if (import->failure[0] == '\0' && import->strays > 0 && !import->follow &&
-        import->refusal.text[0] == '\0')
-        import->refusal = import_describe_strays(import);
-    if (import->failure[0] == '\0')
-        return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
-                   ? CLI_DONE
-                   : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
-    if (import->follow)
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s\nDon't switch over: the cluster may be missing writes. To start again, run the "
-            "import with --follow --replace. Keys deleted at the source in the meantime will "
-            "remain here.",
-            import->failure);
-    return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
-        import->failure,
-        import->replace ? ", but without --replace, so that newer values aren't overwritten. If a "
-                          "primary of this cluster has failed, it may have its old values again: "
-                          "only --replace overwrites those"
-                        : "");
+    return import_report(import, &total);
 }
 
 /* Writes this command without --follow and --replace. Returns whether the source has a password,

@@ -100,8 +100,8 @@ void import_find_primaries(struct import *import);
 void import_check_sources(struct import *import);
 /* Whether a node of the source has restarted since the last call. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
-/* Adds the databases that have got their first keys since the plan, and fails if the cluster lacks
- * one. Call this before a scan. */
+/* Counts the keys of each database again, which adds those that were empty before. Fails if the
+ * cluster lacks one. Call this before a scan. */
 void import_find_databases(struct import *import);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);

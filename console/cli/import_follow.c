@@ -422,8 +422,6 @@ struct import_follow *import_follow_start(struct import *import)
             &(struct changed_keys_receiver){
                 follow_on_key, follow_on_functions, follow_on_failure, source });
     }
-    if (!follow_has_failed(follow))
-        import_read_functions(import); /* they may have changed before the streams began */
     return follow;
 }
 

@@ -435,6 +435,8 @@ void import_find_databases(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
     struct error error;
+    for (size_t i = 0; i < import->databases.count; i++)
+        import->databases.items[i].keys = 0;
     for (size_t i = 0; i < import->source_count && import->failure[0] == '\0'; i++) {
         import_open_source(import, &import->sources[i], 0);
         redisReply *reply = import_ask(import, argv, 2);

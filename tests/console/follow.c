@@ -202,6 +202,16 @@ Test(console_follow, a_database_that_gets_its_first_keys_at_the_prompt_is_copied
     terminal_end(terminal);
 }
 
+Test(console_follow, a_library_that_is_loaded_after_the_plan_is_copied, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync), *node = node_start_owner("");
+    slotctl_hold(scratch_printf("-p %d import %s", node_port(node), node_address(source)));
+    node_expect(source, "late", "FUNCTION LOAD %s",
+        "#!lua name=late\nredis.register_function('one', function() return 1 end)");
+    cr_expect_eq(slotctl_release(), 0, "%s", slotctl_output);
+    node_expect(node, "1", "FCALL one 0");
+}
+
 Test(console_follow, changes_at_the_prompt_stop_the_import, CASE_TEST)
 {
     static const char *const reports[] = { "the source has restarted", "has no keys any more",
