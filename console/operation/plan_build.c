@@ -668,14 +668,19 @@ static void plan_build_note_absent_replicas(
     }
 }
 
-bool plan_check_redis_leftovers(const struct model *model, int target, struct error *error)
+bool plan_check_redis_leftovers(
+    const struct model *model, int target, const struct slot_set *merged, struct error *error)
 {
     for (unsigned s = 0; model->nodes[target]->imported_keys_are_from_rdb && s < SLOT_COUNT; s++)
-        if (model->slots[s].importing_at == target && open_slots_is_leftover(model, s))
+        if (model->slots[s].importing_at == target && open_slots_is_leftover(model, s) &&
+            (merged == NULL || !slot_set_has(merged, s)))
             return error_set(error,
                 "%s has a copy of slot %u that may be outdated. Merge or discard it before you "
-                "move keys to that node; slotctl check shows how",
-                finding_node_name(model, target).text, s);
+                "move keys to that node; slotctl check shows how%s",
+                finding_node_name(model, target).text, s,
+                merged != NULL
+                    ? ". To merge both copies, give the slots of both to slotctl fix --merge"
+                    : "");
     return true;
 }
 
@@ -700,7 +705,7 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
-            !plan_check_redis_leftovers(model, to, error) ||
+            !plan_check_redis_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
                                         !plan_build_check_replicas(model, &move, error)))) {
             plan_free(plan);

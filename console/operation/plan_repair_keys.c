@@ -39,6 +39,12 @@ struct plan_step *plan_repair_add_give_up(
     return step;
 }
 
+static bool plan_repair_check_receiver(const struct repair *repair, int node)
+{
+    return plan_check_redis_leftovers(
+        repair->model, node, repair->plan->merges ? repair->accepted.merged : NULL, repair->error);
+}
+
 /* A node imports slots that no node is migrating: the keys that it has go back to the owner. If
  * Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of all
  * these slots. */
@@ -47,7 +53,7 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
-    if (!repair->plan->merges && !plan_check_redis_leftovers(repair->model, owner, repair->error))
+    if (!plan_repair_check_receiver(repair, owner))
         return false;
     if (!repair->model->nodes[from]->says_ok)
         plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
@@ -132,7 +138,7 @@ bool plan_repair_move_keys(const struct repair *repair)
                 "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
                 "again",
                 finding->name);
-        if (!repair->plan->merges && !plan_check_redis_leftovers(model, to, repair->error))
+        if (!plan_repair_check_receiver(repair, to))
             return false;
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
         step->keys = model_node_count_strays(model->nodes[from], &set);

@@ -577,6 +577,34 @@ Test(console_interrupted, keys_that_redis_loads_from_an_old_file_do_not_come_bac
     node_expect(owner, "old", "GET {06S}deleted");
 }
 
+/* Redis looks like the target of an interrupted move once it has received a key. */
+Test(console_interrupted, a_merge_does_not_hide_the_leftovers_of_its_receiver, LONG_TEST)
+{
+    static const char *const keys[] = { "{06S}", "{a}" }; /* slots 0 and 15495 */
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "%s", "");
+    int port = cluster_first_port(cluster);
+    for (int i = 0; i < 2; i++) {
+        struct node *holder = cluster->nodes[1 - i];
+        node_expect(holder, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot_of_key(bytes_of(keys[i])),
+            node_id(cluster->nodes[i]));
+        node_expect(holder, "OK", "ASKING");
+        node_expect(holder, "OK", "SET %s old", keys[i]);
+        node_expect(holder, "OK", "SAVE");
+        node_expect(holder, "OK", "CLUSTER SAVECONFIG");
+        node_kill(holder);
+        node_restart(holder);
+    }
+    cluster_wait_ok(cluster, 20000);
+    cr_expect(slotctl("-p %d fix slots-open --merge 0 --yes", port) == 1 &&
+                  slotctl_printed("To merge both copies"),
+        "%s", slotctl_output);
+    node_expect(cluster->nodes[1], "(nil)", "GET {a}");
+    cr_expect_eq(
+        slotctl("-p %d fix slots-open --merge 0,15495 --yes", port), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "old", "GET %s", keys[i]);
+}
+
 static int64_t count_keys_in_slot(struct node *node, const char *key)
 {
     return node_integer(node, "CLUSTER COUNTKEYSINSLOT %u", slot_of_key(bytes_of(key)));
