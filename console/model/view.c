@@ -118,7 +118,8 @@ static bool view_cut_times(struct bytes line, struct buffer *text, int64_t *pong
 }
 
 /* A node's own line has more than other nodes report about it: which slots are moving. Without
- * that, and without "myself", it is like their lines. */
+ * that, and without "myself", it is like their lines. A replica accepts CLUSTER ADDSLOTS, but never
+ * claims these slots, so it doesn't own them. */
 static void view_take_self(struct view_reader *reader, struct topology_node *node)
 {
     struct model_view *view = reader->view;
@@ -130,6 +131,8 @@ static void view_take_self(struct view_reader *reader, struct topology_node *nod
     node->moves = NULL;
     node->move_count = 0;
     node->flags &= ~(unsigned)NODE_MYSELF;
+    if (node->flags & NODE_REPLICA)
+        node->slots = (struct slot_set){ { 0 } };
     topology_write_node(&line, node, false);
     line.len--; /* its '\n' */
     view_cut_times(buffer_bytes(&line), &reader->text, &pong);

@@ -562,6 +562,21 @@ Test(console_fix, a_node_that_has_become_a_replica_gets_no_slots, CASE_TEST)
     cr_expect(slotctl_release() == 1 && slotctl_printed("is now a replica"), "%s", slotctl_output);
 }
 
+static void a_slot_that_was_added_on_a_replica_has_no_owner(void)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET {06S} 1"); /* slot 0 */
+    node_expect(primary, "OK", "CLUSTER DELSLOTS 0");
+    wait_until(20000, strcmp(node_text(replica, "CLUSTER DELSLOTS 0"), "OK") != 0);
+    node_expect(replica, "OK", "CLUSTER ADDSLOTS 0");
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(primary)), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(primary, "1", "GET {06S}");
+}
+
+TEST_BOTH(console_fix, a_slot_that_was_added_on_a_replica_has_no_owner, CASE_TEST)
+
 Test(console_fix, a_named_finding_that_awaits_its_cause_is_reported, CASE_TEST)
 {
     struct cluster *cluster = start_cluster("cluster-node-timeout 500\n");
