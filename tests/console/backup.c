@@ -5,7 +5,6 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
-#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/stat.h>
@@ -360,19 +359,19 @@ Test(console_backup, import_continues_after_a_value_that_is_too_large, VARIANT_T
     node_expect(target, "2000", "DBSIZE");
 }
 
-Test(console_backup, restore_fails_if_a_file_changes_at_the_prompt, CASE_TEST)
+Test(console_backup, restore_fails_if_a_file_changes_after_its_check, CASE_TEST)
 {
     struct node *source = node_start(""), *target = node_start_owner("");
     node_expect(source, "OK", "SET key value");
-    node_expect(source, "OK", "SAVE");
     const char *path = node_path(source, "dump.rdb");
-    struct terminal *terminal =
-        terminal_start(200, 30, "", "%s -p %d restore %s", console_path(), node_port(target), path);
-    terminal_wait(terminal, 30000, "[y/N]");
-    cr_assert_eq(unlink(path), 0);
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, 30000, "the restore is incomplete");
-    terminal_end(terminal);
+    for (int partial = 0; partial < 2; partial++) {
+        node_expect(source, "OK", "SAVE");
+        slotctl_hold(scratch_printf(
+            "-p %d restore %s %s", node_port(target), path, partial ? "--partial" : ""));
+        cr_assert_eq(unlink(path), 0);
+        cr_expect(slotctl_release() == 1 && slotctl_printed("the restore is incomplete"), "%s",
+            slotctl_output);
+    }
 }
 
 /* --- interruptions --- */
@@ -696,6 +695,36 @@ Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
     const char *output = file_read(folder("backup.out"), NULL);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", output);
     cr_expect_not_null(strstr(output, "retrying"), "%s", output);
+}
+
+/* The replica had caught up for the first attempt, but lacks the key that has moved since. */
+Test(console_backup, a_second_attempt_copies_no_replica_that_is_behind, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(15, 2, 1, "%s", at_once);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *slow = cluster_replica_of(cluster, source),
+                *behind = cluster_replica_of(cluster, target);
+    int status;
+    cluster_fill(cluster, "key:", 100);
+    node_expect(source, "OK", "SET {06S} x"); /* slot 0 */
+    slotctl_wait_clean(cluster);
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    pid_t pid = slotctl_start(
+        folder("backup.out"), scratch_printf("-p %d backup %s", node_port(source), folder("b")));
+    wait_until(20000,
+        node_info_number(slow, "sync_full") > 0 && node_info_number(behind, "sync_full") > 0);
+    node_expect(behind, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 30000", node_port(target));
+    for (int i = 1; i >= 0; i--)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    waitpid(pid, &status, 0);
+    cr_assert_eq(status, 0, "%s", file_read(folder("backup.out"), NULL));
+    struct node *one = node_start_owner("");
+    cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), folder("b")), 0);
+    node_expect(one, "x", "GET {06S}");
 }
 
 /* The old primary has forgotten the new one, so it doesn't learn of the failover. */
