@@ -353,6 +353,13 @@ static void cli_plan_on_signal_between(evutil_socket_t number, short what, void 
     raise((int)number);
 }
 
+enum operation_outcome cli_plan_outcome(int code)
+{
+    return code == CLI_DONE              ? OPERATION_SUCCEEDED
+           : cli_interrupt_has_arrived() ? OPERATION_CANCELLED
+                                         : OPERATION_FAILED;
+}
+
 int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context), void *context)
 {
     struct error error, damaged;
@@ -375,8 +382,7 @@ int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context)
     int code = run(context);
     if (cli->file != NULL)
         cli_plan_unwatch_signals(signals);
-    operation_file_close(
-        cli->file, code == CLI_DONE ? OPERATION_SUCCEEDED : OPERATION_FAILED, cli->error);
+    operation_file_close(cli->file, cli_plan_outcome(code), cli->error);
     cli->file = NULL;
     return code;
 }

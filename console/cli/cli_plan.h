@@ -3,7 +3,7 @@
 #define CONSOLE_CLI_CLI_PLAN_H
 
 #include "console/cli/cli_command.h"
-#include "console/operation/plan.h"
+#include "console/operation/operation.h"
 
 /* Prints the plan; then, unless --dry-run was given, asks for confirmation and runs it. Frees the
  * plan. Returns the exit code. */
@@ -20,5 +20,7 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
  * one operation. Takes ownership of `about` (see operation_about_command). Returns the exit code of
  * `run`. */
 int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context), void *context);
+/* The outcome that `slotctl resume` lists for a command that has ended with this exit code. */
+enum operation_outcome cli_plan_outcome(int code);
 
 #endif

@@ -4,6 +4,7 @@
 #include "console/cli/resume.h"
 #include "common/number.h"
 #include "console/cli/batch.h"
+#include "console/cli/cli_plan.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
@@ -213,11 +214,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     }
     file = cli->file; /* NULL if the command has replaced it */
     cli->file = outer;
-    operation_file_close(file,
-        code == CLI_DONE            ? OPERATION_SUCCEEDED
-        : code == CLI_NOT_CONFIRMED ? OPERATION_RUNNING
-                                    : OPERATION_FAILED,
-        cli->error);
+    operation_file_close(
+        file, code == CLI_NOT_CONFIRMED ? OPERATION_RUNNING : cli_plan_outcome(code), cli->error);
     if (code == CLI_DONE && cli->may_have_lost_keys)
         return cli_fail(cli, CLI_PROBLEM,
             "the operation has been %s, but keys may have been lost: see above",

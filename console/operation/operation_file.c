@@ -469,7 +469,7 @@ void operation_file_close(
     struct error error;
     if (file == NULL)
         return;
-    if (outcome == OPERATION_SUCCEEDED || (outcome == OPERATION_FAILED && file->undone)) {
+    if (outcome == OPERATION_SUCCEEDED || (outcome != OPERATION_RUNNING && file->undone)) {
         int folder = operation_file_lock_folder(false, &error);
         if (folder >= 0) {
             operation_file_unlink(folder, file->number);
@@ -477,7 +477,8 @@ void operation_file_close(
         }
     }
     if (outcome != OPERATION_RUNNING) {
-        json_t *sentence = json_stringn(text, strnlen(text, TEXT_MAX));
+        size_t len = strcspn(text, "\n"); /* further lines say how to continue */
+        json_t *sentence = json_stringn(text, len < TEXT_MAX ? len : TEXT_MAX);
         json_object_set_new(file->state, "outcome", json_string(operation_file_outcomes[outcome]));
         if (sentence != NULL) /* otherwise a character was truncated */
             json_object_set_new(file->state, "text", sentence);

@@ -92,6 +92,40 @@ static void killed_reshard_is_finished_or_taken_back(void)
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
 /* The rate limit keeps most of the open slots from moving any key before the signal. */
+/* Gives each of the first slots so many keys that --rate 1 keeps it open. */
+static void fill_first_slots(struct node *owner, char tags[][16], unsigned count)
+{
+    for (unsigned slot = 0, n = 0; slot < count; slot++) {
+        do
+            snprintf(tags[slot], sizeof tags[slot], "{%u}", n++);
+        while (slot_of_key(bytes_of(tags[slot])) != slot);
+        for (int key = 0; key < 20; key++)
+            node_expect(owner, "OK", "SET %s%d old", tags[slot], key);
+    }
+}
+
+Test(console_interrupted, a_cancelled_resume_is_listed_as_cancelled, CASE_TEST)
+{
+    enum { SLOTS = 40 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0];
+    int port = node_port(source);
+    char tags[SLOTS][16];
+    fill_first_slots(source, tags, SLOTS);
+    const char *commands[] = { scratch_printf("reshard --to %d --range 0-%d",
+                                   node_port(cluster->nodes[1]), SLOTS),
+        "resume 1" };
+    for (int i = 0; i < 2; i++) {
+        start(scratch_printf("-p %d --rate 1 --yes %s", port, commands[i]));
+        wait_until(30000, strstr(node_text(source, "CLUSTER NODES"), "->-") != NULL);
+        kill(pid, SIGINT);
+        cr_assert_eq(finish(), 1, "%s", slotctl_output);
+    }
+    slotctl("-p %d resume", port);
+    cr_expect(
+        slotctl_printed("1  cancelled") && !slotctl_printed("to continue"), "%s", slotctl_output);
+}
+
 static void a_cancelled_reshard_keeps_keys_that_clients_created_at_the_target(void)
 {
     enum { OPEN = 8 };
@@ -99,13 +133,7 @@ static void a_cancelled_reshard_keeps_keys_that_clients_created_at_the_target(vo
     struct node *source = cluster_owner_of_slot(cluster, 0),
                 *target = cluster_owner_of_slot(cluster, SLOT_COUNT - 1);
     char tags[OPEN][16];
-    for (unsigned slot = 0, n = 0; slot < OPEN; slot++) {
-        do
-            snprintf(tags[slot], sizeof tags[slot], "{%u}", n++);
-        while (slot_of_key(bytes_of(tags[slot])) != slot);
-        for (int key = 0; key < 20; key++)
-            node_expect(source, "OK", "SET %s%d old", tags[slot], key);
-    }
+    fill_first_slots(source, tags, OPEN);
     start(scratch_printf("-p %d --move-method keys --rate 1 reshard --to %s --range 0-%d --yes",
         node_port(source), node_id(target), OPEN));
     for (unsigned slot = 0; slot < OPEN; slot++) {
