@@ -5,6 +5,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
@@ -275,11 +276,12 @@ Test(console_interrupted, resume_names_a_target_that_was_removed, LONG_TEST)
     cr_expect(slotctl_printed("is no longer in the cluster"), "%s", slotctl_output);
 }
 
-/* Starts an operation, and kills slotctl when it has printed this. */
+/* Starts an operation, and kills slotctl when a step with this text has begun. */
 static void kill_at(const char *text, const char *line)
 {
     start(line);
-    wait_until(30000, file_exists(output) && strstr(file_read(output, NULL), text) != NULL);
+    const char *pattern = scratch_printf("* s  *%s*", text);
+    wait_until(30000, file_exists(output) && fnmatch(pattern, file_read(output, NULL), 0) == 0);
     kill(pid, SIGKILL);
     finish();
 }
