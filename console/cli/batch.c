@@ -4,6 +4,7 @@
 #include "common/words.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/client/secret_words.h"
+#include "console/model/poll.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -80,6 +81,8 @@ static int batch_run_command(struct batch *batch, const struct words *words)
     cli->document = json_object();
     cli->error[0] = '\0';
     cli->lines = false;
+    if (cli->model != NULL) /* the previous command may have changed directives */
+        model_poll_ask_settings(cli->model);
     int code = batch->keep_going ? batch_check_words(batch, words) : CLI_DONE;
     if (code == CLI_DONE)
         code = batch_run_words(cli, words);

@@ -53,6 +53,15 @@ struct plan_run {
     json_t *events;
 };
 
+static bool cli_plan_fail_outdated(struct cli *cli, const char *change)
+{
+    cli_fail(cli, CLI_NOT_CONFIRMED,
+        "this was not run, because the cluster has changed since you were asked: %s. Run the "
+        "command again",
+        change);
+    return false;
+}
+
 static bool cli_plan_check_baseline(struct cli *cli, const struct baseline *baseline)
 {
     struct error change;
@@ -61,13 +70,8 @@ static bool cli_plan_check_baseline(struct cli *cli, const struct baseline *base
         cli_fail(cli, CLI_NOT_CONFIRMED, "interrupted: nothing was changed");
         return false;
     }
-    if (baseline_holds(baseline, cli->model, &change))
-        return true;
-    cli_fail(cli, CLI_NOT_CONFIRMED,
-        "this was not run, because the cluster has changed since you were asked: %s. Run the "
-        "command again",
-        change.text);
-    return false;
+    return baseline_holds(baseline, cli->model, &change) ||
+           cli_plan_fail_outdated(cli, change.text);
 }
 
 /* baseline: what the question is based on; NULL: no cluster. */
@@ -305,6 +309,29 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
     return false;
 }
 
+static void cli_plan_count(struct cli *cli, struct plan *plan)
+{
+    struct slot_set moved;
+    plan_moved_slots(plan, &moved);
+    if (slot_set_is_empty(&moved))
+        return;
+    cli_count_keys(cli, &moved, true);
+    plan_update_figures(plan, cli->model);
+}
+
+/* The keys may have grown during the prompt. */
+static bool cli_plan_confirm_plan(
+    struct cli *cli, const struct baseline *baseline, struct plan *plan)
+{
+    struct error why;
+    if (!cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?"))
+        return false;
+    if (cli->options.yes || plan->evicts || plan->eviction == PLAN_EVICTION_ACCEPTED)
+        return true;
+    cli_plan_count(cli, plan);
+    return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);
+}
+
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
     struct buffer text = { 0 };
@@ -312,10 +339,7 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     struct baseline *baseline = baseline_take(cli->model, &named);
     int code = CLI_DONE;
     plan_moved_slots(plan, &moved);
-    if (!slot_set_is_empty(&moved)) {
-        cli_count_keys(cli, &moved, true);
-        plan_update_figures(plan, cli->model);
-    }
+    cli_plan_count(cli, plan);
     cli_plan_note_others(cli, plan);
     plan_write_text(plan, &text);
     cli_print_buffer(cli, &text);
@@ -323,10 +347,9 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli_plan_keep_earlier(cli);
     cli_set(cli, "plan", plan_to_json(plan));
     if (!cli->options.dry_run && plan->step_count > 0)
-        code = !cli_plan_check_eviction(cli, plan) ? CLI_PROBLEM
-               : cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?")
-                   ? cli_plan_operate(cli, plan)
-                   : CLI_NOT_CONFIRMED;
+        code = !cli_plan_check_eviction(cli, plan)          ? CLI_PROBLEM
+               : cli_plan_confirm_plan(cli, baseline, plan) ? cli_plan_operate(cli, plan)
+                                                            : CLI_NOT_CONFIRMED;
     free(baseline);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;

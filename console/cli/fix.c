@@ -377,9 +377,12 @@ static void fix_leave_effects(struct fix *fix)
 static void fix_print_end(const struct fix *fix)
 {
     const struct findings *findings = &fix->cli->model->findings;
-    bool notes = false;
-    for (size_t i = 0; i < findings->count; i++)
-        notes |= findings->items[i]->severity == FINDING_NOTE;
+    bool notes = false, others = false;
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = findings->items[i];
+        notes |= finding->severity == FINDING_NOTE;
+        others |= finding->severity != FINDING_NOTE && !fix_is_loss(finding);
+    }
     if (fix->emptied > 0 && !fix->lost && !fix->cli->options.dry_run)
         cli_print(fix->cli,
             "the repairs are done, but no keys were found for %u of the slots that had no owner: "
@@ -395,6 +398,10 @@ static void fix_print_end(const struct fix *fix)
             fix->lost ? ", but keys may have been lost: see above"
             : notes   ? "; notes are repaired only if you name them"
                       : "");
+    if (others && !fix->cli->options.dry_run &&
+        (fix->arguments->count > 0 || !slot_set_is_empty(&fix->range)))
+        cli_print(fix->cli, "this applies only to the findings that you have selected: slotctl "
+                            "check reports others\n");
 }
 
 static int fix_check(struct cli *cli, const struct cli_arguments *arguments)

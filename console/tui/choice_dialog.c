@@ -120,6 +120,8 @@ static int choice_dialog_text_rows(const struct choice_dialog *dialog, int cols)
 static void choice_dialog_size(struct tui *tui, void *state, int *rows, int *cols)
 {
     const struct choice_dialog *dialog = state;
+    if (dialog->baseline != NULL)
+        tasks_watch_baseline(tui->tasks);
     *cols = *cols < CHOICE_WIDTH ? *cols : CHOICE_WIDTH;
     *rows = choice_dialog_text_rows(dialog, *cols - 4) + 1 + dialog->row_count + 2;
 }

@@ -254,6 +254,7 @@ static void plan_dialog_size(struct tui *tui, void *state, int *rows, int *cols)
 {
     struct plan_dialog *dialog = state;
     plan_dialog_update(tui, dialog);
+    tasks_watch_baseline(tui->tasks);
     *cols = *cols < PLAN_WIDTH ? *cols : PLAN_WIDTH;
     struct area measure = { 0, 0, 0, *cols - 4 }; /* without rows, nothing is drawn */
     int table = plan_dialog_table_rows(&dialog->plan);
@@ -289,7 +290,10 @@ static bool plan_dialog_is_cut(struct tui *tui, void *state)
 static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
-    if (tasks_check_baseline(tui->tasks, dialog->baseline))
+    struct error why;
+    if (!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why))
+        tasks_show_outdated(tui->tasks, why.text);
+    else if (tasks_check_baseline(tui->tasks, dialog->baseline))
         tasks_start(tui->tasks, &dialog->plan);
     tui_close_dialog(tui);
 }

@@ -1,4 +1,5 @@
 /* A confirmation is valid only for the state of the cluster that the user was shown. */
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/terminal.h"
@@ -102,4 +103,28 @@ Test(console_confirmation, maxmemory_is_not_lowered_below_what_a_node_uses_by_th
     struct terminal *terminal = ask(cluster, "fix settings-differ");
     node_expect(node, "30000001", "SETRANGE large 30000000 x");
     confirm(terminal, "maxmemory was not changed");
+}
+
+Test(console_confirmation, a_target_that_has_filled_up_invalidates_it, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory 40mb\n");
+    struct node *target = cluster->nodes[1];
+    node_expect(cluster->nodes[0], "15000001", "SETRANGE {06S} 15000000 x"); /* slot 0 */
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("reshard --to %d --range 0", node_port(target)));
+    cr_expect_not(terminal_shows(terminal, "evict"), "%s", terminal_screen(terminal));
+    node_expect(target, "28000001", "SETRANGE {a} 28000000 x");
+    confirm(terminal, "this was not run");
+    node_expect(target, "1", "EXISTS {a}");
+}
+
+Test(console_confirmation, an_earlier_line_of_a_batch_does_not_invalidate_it, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *path = scratch_printf("%s/batch", scratch_folder());
+    const char *lines =
+        scratch_printf("config set maxmemory 1gb --yes\nreshard --to %d --range 0\n",
+            node_port(cluster->nodes[1]));
+    file_write(path, lines, strlen(lines));
+    confirm(ask(cluster, scratch_printf("batch %s", path)), "ended: 0");
 }

@@ -586,4 +586,7 @@ Test(console_fix, a_named_finding_that_awaits_its_cause_is_reported, CASE_TEST)
     node_kill(target);
     wait_until(30000, slotctl("-p %d fix slots-open --yes", node_port(owner)) == 1 &&
                           slotctl_printed("its cause, slots-not-served"));
+    cr_expect(slotctl("-p %d fix slots-busy --yes", node_port(owner)) == 0 &&
+                  slotctl_printed("check reports others"),
+        "%s", slotctl_output);
 }

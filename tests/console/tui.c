@@ -594,19 +594,28 @@ Test(tui, runs_no_plan_from_before_a_node_has_joined, LONG_TEST)
     quit(terminal);
 }
 
-Test(tui, starts_no_failover_from_before_a_restart, CASE_TEST)
+/* The third poll begins when the dashboard has read the replies to one that began after this. */
+static void expect_outdated_plan(struct terminal *terminal, struct node *node, const char *keys)
+{
+    node_expect(node, "OK", "CONFIG RESETSTAT");
+    wait_until(OPERATION_MS, node_calls(node, "cluster|info") >= 3);
+    press(terminal, keys, "the plan is outdated");
+}
+
+Test(tui, runs_no_plan_from_before_a_directive_was_changed, CASE_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct node *primary = owner(cluster, 0), *replica = cluster_replica_of(cluster, primary);
     struct terminal *terminal = open_dashboard(cluster, 120, 40, "");
     ask_for_failover(terminal);
-    node_kill(replica);
-    node_restart(replica);
-    node_expect(replica, "OK", "CONFIG RESETSTAT");
-    /* The second poll begins when the dashboard has read the replies to the first. */
-    wait_until(OPERATION_MS, node_calls(replica, "cluster|info") >= 2);
-    press(terminal, "Down Enter", "the plan is outdated");
-    cr_expect_eq(owner(cluster, 0), primary);
+    node_expect(replica, "OK", "CONFIG SET appendfsync no");
+    expect_outdated_plan(terminal, replica, "Down Enter");
+    command(terminal, scratch_printf("remove %d", node_port(replica)));
+    terminal_wait(terminal, SHOW_MS, "from the cluster");
+    node_expect(primary, "OK", "CONFIG SET maxmemory 1gb");
+    expect_outdated_plan(terminal, primary, "Enter");
+    terminal_wait(terminal, SHOW_MS, "maxmemory was changed");
+    cr_expect(node_has_role(replica, "slave"));
     quit(terminal);
 }
 
