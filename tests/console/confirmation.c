@@ -122,9 +122,8 @@ Test(console_confirmation, an_earlier_line_of_a_batch_does_not_invalidate_it, CA
 {
     struct cluster *cluster = cluster_start(2, 0, "");
     const char *path = scratch_printf("%s/batch", scratch_folder());
-    const char *lines =
-        scratch_printf("config set maxmemory 1gb --yes\nreshard --to %d --range 0\n",
-            node_port(cluster->nodes[1]));
-    file_write(path, lines, strlen(lines));
+    file_write_text(
+        path, scratch_printf("config set maxmemory 1gb --yes\nreshard --to %d --range 0\n",
+                  node_port(cluster->nodes[1])));
     confirm(ask(cluster, scratch_printf("batch %s", path)), "ended: 0");
 }
