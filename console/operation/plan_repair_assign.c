@@ -68,8 +68,10 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     for (int i = 0; i < (int)model->node_count; i++) {
         if (model_node_is_lost(model->nodes[i]) && !model->nodes[i]->replica) {
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
-            bool is_alone =
-                recovery.replica == MODEL_NOBODY && recovery.lost_replica == MODEL_NOBODY;
+            int shard = model->nodes[i]->shard;
+            bool is_alone = recovery.replica == MODEL_NOBODY &&
+                            recovery.lost_replica == MODEL_NOBODY &&
+                            (shard < 0 || model->shards[shard].primary == i);
             text_print(why, sizeof why,
                 "%s may have the keys of these slots, and will delete them if another node owns "
                 "the slots when it comes back. First %.160s",
