@@ -220,6 +220,12 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
     if (guard_has_surplus(model, node))
         return guard_fail_surplus(model, node, error);
+    if (!lost && recovery_risks_sync(model, node))
+        return error_set(error,
+            "%s may have writes that its primary %s lacks, and this would delete them. slotctl "
+            "check shows how to save them; afterwards, or if nobody needs them, stop the replica "
+            "or let it synchronize",
+            finding_node_name(model, node).text, finding_node_name(model, primary).text);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
