@@ -5,6 +5,7 @@
 #include "console/client/reply.h"
 #include "console/model/build.h"
 #include <ctype.h>
+#include <math.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,8 @@ static const struct {
     { "keyspace_hits", offsetof(struct model_figures, hits) },
     { "keyspace_misses", offsetof(struct model_figures, misses) },
     { "connected_slaves", offsetof(struct model_figures, replicas) },
+    { "expired_keys", offsetof(struct model_figures, expired) },
+    { "rdb_last_load_keys_expired", offsetof(struct model_figures, loaded_expired) },
     { "evicted_keys", offsetof(struct model_figures, evicted) },
     { "master_repl_offset", offsetof(struct model_figures, offset) },
     { "second_repl_offset", offsetof(struct model_figures, second_offset) },
@@ -169,24 +172,29 @@ void model_build_cut_info(struct bytes info, struct buffer *out)
 /* Reads lines like "db0:keys=10,expires=0,avg_ttl=0". A database without keys has none. */
 static void build_read_keyspace(struct bytes info, struct model_figures *figures)
 {
+    double ttl_sum = 0;
     figures->keys = figures->expires = 0;
     figures->database_count = 0;
     while (info.len > 0) {
         struct bytes line = build_take_line(&info);
         char text[128];
         unsigned database;
-        long long keys, expires;
+        long long keys, expires, ttl = 0;
         if (!build_is_numbered(line, "db"))
             continue;
         snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(line, 127));
-        if (sscanf(text, "db%9u:keys=%12lld,expires=%12lld", &database, &keys, &expires) != 3)
+        if (sscanf(text, "db%9u:keys=%12lld,expires=%12lld,avg_ttl=%15lld", &database, &keys,
+                &expires, &ttl) < 3)
             continue;
         figures->keys += keys;
         figures->expires += expires;
+        ttl_sum += expires > 0 && ttl > 0 ? (double)ttl * (double)expires : 0;
         if (figures->database_count < MODEL_DATABASES_MAX)
             figures->databases[figures->database_count] = database;
         figures->database_count++;
     }
+    figures->average_ttl =
+        figures->expires > 0 ? (int64_t)fmin(ttl_sum / (double)figures->expires, 1e15) : 0;
 }
 
 /* Looks for a line like "module:name=ReJSON,ver=80000". */

@@ -159,7 +159,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
         finding_advise(
             finding, "make sure that the other nodes can connect to its cluster bus port");
     else if (node->contact == MODEL_NO_ANSWER)
-        finding_advise(finding, "check its process: %s", finding_stuck_reasons);
+        recovery_advise_on_hang(finding, model, index);
     else
         findings_advise_on_stopped(finding, model, index);
 }

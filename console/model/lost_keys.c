@@ -21,6 +21,8 @@ struct model_shard_keys {
     unsigned slots;
     struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
     int64_t missing_since;     /* client_now() when a new process had fewer keys; 0: none has */
+    char lacking_run_id[41];   /* of the last such process */
+    int64_t kept;              /* the keys that it had then; clients may have added others since */
 };
 
 static struct model_shard_keys *lost_keys_of(struct model *model, unsigned number)
@@ -39,12 +41,14 @@ static struct model_shard_keys *lost_keys_of(struct model *model, unsigned numbe
 static int64_t lost_keys_count_kept(
     const struct model_shard_keys *had, const struct model_node *primary)
 {
+    if (strcmp(had->lacking_run_id, primary->run_id) == 0)
+        return had->kept;
     return node_id_equal(&had->primary, &primary->id) && recovery_started_empty(primary)
                ? 0
                : primary->figures.keys;
 }
 
-/* Keys with an expiry may have expired meanwhile. A replica that has followed the old primary
+/* A replica that has followed the old primary
  * beyond its last answer has also applied the clients' deletions, unless it has skipped writes. */
 static bool lost_keys_lacks(const struct model_shard_keys *had, const struct model_node *primary)
 {
@@ -54,7 +58,8 @@ static bool lost_keys_lacks(const struct model_shard_keys *had, const struct mod
         primary->figures.offset > had->offset)
         return false;
     int64_t few = had->keys / FEW_OF > FEW ? had->keys / FEW_OF : FEW;
-    return had->keys - had->expires - lost_keys_count_kept(had, primary) > few;
+    struct model_last_seen seen = { .keys = had->keys, .expires = had->expires };
+    return recovery_count_unexpired(&seen, 0, primary) - lost_keys_count_kept(had, primary) > few;
 }
 
 struct model_event lost_keys_event(int64_t wall, bool certain)
@@ -93,6 +98,8 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (!same && !slept && had->slots == shard->slot_count && lost_keys_lacks(had, primary)) {
             had->missing_since = had->missing_since != 0 ? had->missing_since : now;
+            had->kept = lost_keys_count_kept(had, primary);
+            memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
             if (now - had->missing_since < SETTLE_MS)
                 continue;
             lost_keys_log(model, shard, had, wall);
@@ -198,10 +205,17 @@ static int64_t lost_keys_count_left(
     return is_refilled ? 0 : node->figures.keys;
 }
 
-/* Whether a primary lacks most of the keys without an expiry that were seen. */
-static bool lost_keys_has_shrunk(const struct model_last_seen *seen, const struct model_node *node)
+static int64_t lost_keys_count_unexpired(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    int64_t lasting = seen->keys - seen->expires;
+    return recovery_count_unexpired(seen, model->merged_wall - seen->wall, node);
+}
+
+/* Whether a primary lacks most of the keys that were seen, and can't have expired. */
+static bool lost_keys_has_shrunk(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    int64_t lasting = lost_keys_count_unexpired(model, seen, node);
     return lost_keys_has_answered(node) && lasting > FEW &&
            lost_keys_count_left(seen, node) < lasting / 2;
 }
@@ -219,11 +233,11 @@ static int64_t lost_keys_shared_offset(
 
 /* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */
 static bool lost_keys_has_received(
-    const struct model_last_seen *seen, const struct model_node *node)
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
-           node->figures.loaded_keys >= (seen->keys - seen->expires) / 2;
+           node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen, node) / 2;
 }
 
 /* Whether clients have deleted most keys of some shard, which means that they flushed the
@@ -233,8 +247,8 @@ static bool lost_keys_was_flushed(const struct model *model)
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i],
                                 *owner = lost_keys_find_last_owner(model, node);
-        if (owner != NULL && lost_keys_has_shrunk(&owner->last_seen, node) &&
-            lost_keys_has_received(&owner->last_seen, node))
+        if (owner != NULL && lost_keys_has_shrunk(model, &owner->last_seen, node) &&
+            lost_keys_has_received(model, &owner->last_seen, node))
             return true;
     }
     return false;
@@ -263,7 +277,7 @@ static enum lost_keys_result lost_keys_decide(
     if (!lost_keys_has_answered(node))
         return LOST_KEYS_UNDECIDED;
     const struct model_node *owner = lost_keys_find_last_owner(model, node);
-    if (owner == NULL || node->shard < 0 || !lost_keys_has_shrunk(&owner->last_seen, node) ||
+    if (owner == NULL || node->shard < 0 || !lost_keys_has_shrunk(model, &owner->last_seen, node) ||
         lost_keys_was_flushed(model))
         return LOST_KEYS_NONE;
     return model->open > 0 || lost_keys_is_pending(model, &owner->last_seen, node)
@@ -306,9 +320,11 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
     bool may_have_loaded = seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
-                           node->figures.keys >= (seen->keys - seen->expires) / 2;
+                           node->figures.keys >= lost_keys_count_unexpired(model, seen, node) / 2;
     const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
-                                        : ", unless clients had deleted them";
+                        : seen->expires > seen->keys / 2
+                            ? ", unless they had expired or been deleted"
+                            : ", unless clients had deleted them";
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,

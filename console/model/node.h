@@ -78,7 +78,10 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 /* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
     int64_t keys, expires; /* of all databases */
-    int64_t keys_margin;   /* by this much, `keys` may differ from the count at `offset` */
+    int64_t average_ttl;   /* ms, of the keys with an expiry; 0: not known */
+    int64_t expired,
+        loaded_expired;  /* keys, since its start; in the last RDB file that it has read */
+    int64_t keys_margin; /* by this much, `keys` may differ from the count at `offset` */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
     int64_t memory_swapped;                              /* bytes; -1: not reported */
     int64_t host_memory;                                 /* bytes that its host has */
@@ -182,7 +185,7 @@ struct model_last_seen {
     char address[ADDRESS_TEXT_MAX]; /* empty: not known */
     char run_id[41];
     char version[MODEL_VERSION_MAX];
-    int64_t keys, expires;
+    int64_t keys, expires, average_ttl; /* as in model_figures */
     char replid[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */

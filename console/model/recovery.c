@@ -4,6 +4,7 @@
 #include "console/model/replica_json.h"
 #include "console/model/shards.h"
 #include "console/model/takeover.h"
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,9 +49,10 @@ struct model_last_seen recovery_last_known(const struct model_node *node)
 {
     if (node->figures_at == 0)
         return node->last_seen;
-    struct model_last_seen known = {
-        .keys = node->figures.keys, .expires = node->figures.expires, .offset = node->figures.offset
-    };
+    struct model_last_seen known = { .keys = node->figures.keys,
+        .expires = node->figures.expires,
+        .average_ttl = node->figures.average_ttl,
+        .offset = node->figures.offset };
     memcpy(known.replid, node->figures.replid, sizeof known.replid);
     return known;
 }
@@ -68,10 +70,30 @@ bool recovery_may_run(const struct model *model, const struct model_node *node, 
     return false;
 }
 
-bool recovery_lacks_most(const struct model_node *primary, int64_t keys)
+/* Keys that expire sooner than the average are allowed for by a margin. */
+int64_t recovery_count_unexpired(
+    const struct model_last_seen *seen, int64_t unseen_ms, const struct model_node *heir)
 {
-    struct model_last_seen known = recovery_last_known(primary);
-    return 2 * keys < known.keys - known.expires;
+    enum { MARGIN = 4 };
+    double expires = (double)seen->expires, expired = 0;
+    if (unseen_ms > 0)
+        expired = seen->average_ttl > 0
+                      ? expires * MARGIN * (double)unseen_ms / (double)seen->average_ttl
+                      : expires;
+    if (heir != NULL)
+        expired += heir->figures.expired < 0 ? expires
+                                             : (double)heir->figures.expired +
+                                                   fmax((double)heir->figures.loaded_expired, 0);
+    return seen->keys - (int64_t)fmin(expired, expires);
+}
+
+bool recovery_lacks_most(const struct model *model, const struct model_node *lost,
+    const struct model_node *heir, int64_t keys)
+{
+    struct model_last_seen known = recovery_last_known(lost);
+    int64_t age = lost->figures_at != 0 ? model->merged_at - lost->figures_at
+                                        : model_last_seen_age(model, lost);
+    return 2 * keys < recovery_count_unexpired(&known, age, heir);
 }
 
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica)
@@ -112,12 +134,12 @@ static bool recovery_is_behind(
  * replica of Redis or Valkey syncs from whichever node has the address of its primary, so its
  * connection proves nothing. That node may have been stopped again since. */
 static bool recovery_may_be_overwritten(
-    const struct model_node *primary, const struct model_node *replica)
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
     if (!model_node_is_lost(primary) || recovery_has_followed(primary, replica))
         return false;
     bool replaced = primary->address.port == 0 || primary->contact == MODEL_OTHER_NODE;
-    return recovery_lacks_most(primary, replica->figures.keys) ||
+    return recovery_lacks_most(model, primary, replica, replica->figures.keys) ||
            (replaced && replica->figures.keys <= 0 &&
                (replica->figures.link_up || !model_node_is_slotd(replica)));
 }
@@ -140,7 +162,7 @@ static enum recovery_copy recovery_copy_of(
     bool to_the_end = was_connected && !recovery_is_disconnected_early(model, primary, replica);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
-    to_the_end &= !recovery_may_be_overwritten(primary, replica);
+    to_the_end &= !recovery_may_be_overwritten(model, primary, replica);
     if (model_has_other_data(model, replica) ||
         (figures->keys <= 0 &&
             (!to_the_end || primary->figures.keys > 0 || primary->slot_count == 0)))

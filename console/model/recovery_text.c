@@ -249,6 +249,30 @@ struct finding_text recovery_advise_lone_node(const struct model *model)
     return text;
 }
 
+/* Whether the primary of the node's shard is known to have all data of the node, which is down. */
+static bool recovery_is_covered(const struct model *model, int index, int primary)
+{
+    const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
+    return primary == index ||
+           (node->replica && !model_node_is_lost(other) && recovery_has_followed(node, other));
+}
+
+/* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests that. */
+static const char *recovery_explain_lack(const struct model *model, int index, int primary)
+{
+    const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
+    if (model_node_is_lost(other))
+        return "is down, too, and may come back with older data";
+    if (!finding_has_figures(other))
+        return NULL;
+    if (recovery_lacks_most(model, node, other, other->figures.keys))
+        return "lacks most of the keys that it had";
+    if (other->figures.uptime >= 0 &&
+        other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)
+        return "may have been restarted with older data since it failed";
+    return NULL;
+}
+
 struct finding_text recovery_advise_return(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -259,27 +283,34 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     };
     if (primary == MODEL_NOBODY)
         return text;
-    if (primary == index)
+    if (recovery_is_covered(model, index, primary) ||
+        (node->replica && !recovery_may_have_data(model, node)))
         return (struct finding_text){ "start it again" };
-    const struct model_node *other = model->nodes[primary];
-    bool is_lost = model_node_is_lost(other);
-    if (node->replica &&
-        (!recovery_may_have_data(model, node) || (!is_lost && recovery_has_followed(node, other))))
-        return (struct finding_text){ "start it again" };
-    const char *why = NULL;
-    if (is_lost)
-        why = "is down, too, and may come back with older data";
-    else if (finding_has_figures(other) && recovery_lacks_most(node, other->figures.keys))
-        why = "lacks most of the keys that it had";
-    else if (finding_has_figures(other) && other->figures.uptime >= 0 &&
-             other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)
-        why = "may have been restarted with older data since it failed";
+    const char *why = recovery_explain_lack(model, index, primary);
     if (why != NULL)
         text_print(text.text, sizeof text.text,
             "start it again only after you have copied its files: they will be overwritten with "
             "the data of %s, which %s",
             finding_node_name(model, primary).text, why);
     return text;
+}
+
+void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || recovery_is_covered(model, index, primary)) {
+        finding_advise(finding, "check its process: %s", finding_stuck_reasons);
+        return;
+    }
+    const char *why = recovery_explain_lack(model, index, primary);
+    finding_advise(finding,
+        "%sfirst copy its files: when it continues, its data will be replaced with that of %s%s%s. "
+        "To save keys that are only in its memory, block its connections to the other nodes before "
+        "it continues, and run SAVE on it. Then check its process: %s",
+        why != NULL ? "" : "if keys have been missing since it stopped answering, ",
+        finding_node_name(model, primary).text, why != NULL ? ", which " : "",
+        why != NULL ? why : "", finding_stuck_reasons);
 }
 
 /* "7004 or 7005": the replicas that don't answer and may have data on their disks, except one.

@@ -36,6 +36,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
  * over. */
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
+/* Sets the advice for a node without slots that accepts connections, but doesn't answer. */
+void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index);
 /* For advice that may reconnect replicas of this primary, or of any if it is MODEL_NOBODY: puts a
  * backup of those with recovery_risks_sync() before it. */
 void recovery_advise_backup_first(struct finding *finding, const struct model *model, int primary);

@@ -8,6 +8,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/lost_keys.h"
+#include "console/model/recovery.h"
 #include "console/operation/state_file.h"
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
     struct model_last_seen seen = { .wall = at,
         .keys = keys,
         .expires = expires,
+        .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
@@ -63,18 +65,20 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
         strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
+        figures->average_ttl / 2 <= seen->average_ttl &&
+        seen->average_ttl / 2 <= figures->average_ttl &&
         model->merged_wall - seen->wall < REFRESH_MS)
         return false;
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
                    (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
-                   (json_int_t)figures->expires, "replid", figures->replid, "offset",
-                   (json_int_t)figures->offset, "slots", (int)owner->slot_count, "first_slot",
-                   (int)lost_keys_first_slot(owner), "is_replica", owner != node, "saving",
-                   (int)saving)) == 0;
+                   (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
+                   "replid", figures->replid, "offset", (json_int_t)figures->offset, "slots",
+                   (int)owner->slot_count, "first_slot", (int)lost_keys_first_slot(owner),
+                   "is_replica", owner != node, "saving", (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -224,7 +228,7 @@ int64_t last_seen_count_forgotten(const struct model *model, const struct slot_s
             last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
         if (seen.slots > 0 && !seen.is_replica && seen.first_slot < SLOT_COUNT &&
             slot_set_has(slots, seen.first_slot))
-            keys += seen.keys - seen.expires;
+            keys += recovery_count_unexpired(&seen, client_wall_clock() - seen.wall, NULL);
     }
     json_decref(all);
     return keys;

@@ -333,6 +333,25 @@ Test(console_recovery, lost_keys_are_reported)
     cr_expect_not(slotctl_finds(options, "keys-lost", "problem", ""), "%s", slotctl_output);
 }
 
+static void lost_sessions_are_reported(void)
+{
+    cluster = cluster_start(2, 0, "");
+    struct node *node = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(node));
+    for (int i = 0; i < 100; i++)
+        node_expect(node, "OK", "SET {06S}session:%d x EX 2592000", i);
+    wait_until(20000, strstr(node_text(node, "INFO keyspace"), "avg_ttl=0") == NULL);
+    slotctl("%s check", options);
+    node_kill(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect(
+        slotctl_finds(options, "keys-lost", "warning", "of 100 keys, unless they had expired"),
+        "%s", slotctl_output);
+}
+
+TEST_BOTH(console_recovery, lost_sessions_are_reported, CASE_TEST)
+
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
 Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
 {

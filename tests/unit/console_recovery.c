@@ -537,6 +537,9 @@ Test(console_recovery, the_majority_is_not_restored_while_an_outdated_replica_wo
     fake_cluster_silence(model, 7003);
     cr_expect(fix_takes_over(5460), "one vote of three is no majority");
     cr_expect_not_null(strstr(advice_for(7001), first), "but the next step may restore it");
+    model->nodes[0]->figures_at = 0;
+    findings_update(model, model->merged_at, model->merged_wall);
+    cr_expect_null(strstr(advice_for(7001), "may have more"), "%s", advice_for(7001));
 }
 
 /* 7001 has come back as 7009, without its nodes.conf. */
@@ -896,7 +899,7 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
     model->nodes[fake_cluster_find(model, 7005)]->figures.expires = ALL;
     say(7001, scratch_printf(back, 900, 0));
-    expect_guard(login, NULL); /* they have expired */
+    expect_guard(login, "may have writes"); /* but is no last copy: they may have expired */
     say(7001, scratch_printf(back, 15, 0));
     expect_guard(login, "has only 0");
     say(7001, scratch_printf(back, 15, FILE_KEYS));
@@ -906,9 +909,12 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     say(7001, scratch_printf(back, 22, 2 * ALL));
     expect_guard(login, "7001 may have lost writes in a restart");
     say(7001, scratch_printf(back, 900, 2 * ALL));
-    expect_guard(login, NULL); /* it hasn't been restarted since they were connected */
+    expect_guard(login, "may have writes"); /* it hasn't been restarted since they were connected */
     say(7001, scratch_printf(back, 15, FILE_KEYS));
     set_saving(7001, "", "yes");
+    expect_guard(login, "may have writes");
+    expect_guard((struct guard_request){ GUARD_DISCARD, 7005, 7001 }, "may have writes");
+    say(7001, "master_replid:old\r\ndb0:keys=5461,expires=0\r\n");
     expect_guard(login, NULL);
 }
 
@@ -1185,6 +1191,17 @@ Test(console_recovery, a_returning_replica_can_take_the_slots_of_a_primary_that_
     plan_free(&plan);
 }
 
+Test(console_recovery, the_files_of_a_replica_that_hangs_are_copied_if_its_primary_is_empty)
+{
+    set_replica(ALL, "master_replid:old");
+    say(7001, "master_replid:new\r\nuptime_in_seconds:900\r\n");
+    fake_cluster_silence(model, 7005);
+    model_build_trouble(model, fake_cluster_find(model, 7005), MODEL_NO_ANSWER, "no answer", 1000);
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "node-down")->advice;
+    cr_expect_eq(strstr(advice, "first copy its files"), advice, "%s", advice);
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
@@ -1235,6 +1252,36 @@ Test(console_recovery, a_shard_that_is_refilled_at_once_has_lost_its_keys)
     const struct finding *finding = fake_cluster_finding(model, "keys-lost");
     cr_assert_not_null(finding);
     cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
+}
+
+/* Whether a loss is reported if 7001 restarts with each of these replies to INFO. */
+static bool is_reported(const char *before, const char *first, const char *later)
+{
+    teardown();
+    setup();
+    set_saving(7001, "", "yes");
+    say(7001, scratch_printf("run_id:a\r\n%s\r\n", before));
+    merge_at(40000);
+    say(7001, scratch_printf("run_id:b\r\n%s\r\n", first));
+    merge_at(41000);
+    say(7001, scratch_printf("run_id:b\r\n%s\r\n", later != NULL ? later : first));
+    merge_at(47000);
+    return fake_cluster_finding(model, "keys-lost") != NULL;
+}
+
+Test(console_recovery, keys_with_an_expiry_are_lost_unless_they_have_expired)
+{
+    const char *sessions = "db0:keys=5461,expires=5461";
+    cr_expect(is_reported(sessions, "expired_keys:0", NULL));
+    cr_expect(is_reported(sessions, "expired_keys:100\r\nrdb_last_load_keys_expired:100", NULL));
+    cr_expect_not(is_reported(sessions, "expired_keys:5461", NULL));
+    cr_expect_not(is_reported(sessions, "expired_keys:0\r\nrdb_last_load_keys_expired:5461", NULL));
+}
+
+Test(console_recovery, new_keys_dont_hide_a_loss_that_was_seen)
+{
+    const char *all = "db0:keys=5461,expires=0";
+    cr_expect(is_reported(all, "db0:keys=3000,expires=0", all));
 }
 
 Test(console_recovery, keys_that_the_successor_has_skipped_are_lost)
@@ -1328,6 +1375,12 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
     come_back(restarted)->last_seen.expires = ALL;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
+    for (int minutes = 10; minutes <= 1000; minutes *= 100) {
+        struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
+        node->last_seen.expires = ALL;
+        node->last_seen.average_ttl = minutes * 60000L;
+        cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
+    }
     come_back(restarted)->last_seen.slots++;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
     come_back(restarted);
