@@ -120,6 +120,7 @@ static const char whole_info[] =
     "rdb_last_bgsave_status:err\r\naof_last_write_status:err\r\naof_delayed_fsync:34\r\n\r\n"
     "# Stats\r\ntotal_connections_received:35\r\ntotal_commands_processed:3600\r\n"
     "instantaneous_ops_per_sec:37\r\nrejected_connections:38\r\nsync_full:39\r\n"
+    "expired_keys:51\r\nrdb_last_load_keys_expired:52\r\n"
     "evicted_keys:40\r\nkeyspace_hits:41\r\nkeyspace_misses:42\r\npaused_actions:write\r\n"
     "busy_script:script\r\n\r\n# Replication\r\nrole:slave\r\nmaster_link_status:up\r\n"
     "master_last_io_seconds_ago:43\r\nmaster_sync_in_progress:1\r\nslave_repl_offset:44\r\n"
@@ -127,7 +128,7 @@ static const char whole_info[] =
     "min_slaves_good_slaves:1\r\nslave0:ip=127.0.0.1,port=7004,state=online,offset=40,lag=0\r\n"
     "repl_keys_margin:2\r\nmaster_repl_offset:46\r\nrepl_backlog_size:47\r\n\r\n# "
     "CPU\r\nused_cpu_sys:48.1\r\n\r\n"
-    "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=0";
+    "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=53";
 
 Test(console_figures, info_that_is_cut_says_the_same)
 {
