@@ -37,6 +37,7 @@ struct moving_slot {
     unsigned conflicts;     /* how many of them the target has refused, or has with other values */
     struct buffer conflict; /* owned: their names */
     struct buffer value;    /* owned: of the key that is compared, as the source has it */
+    const char *listing;    /* the command with which its contents are being compared */
     char failure[400];      /* why the last MIGRATE failed for good */
     bool closed;            /* the slot failed, but isn't open */
     size_t argc, keys;      /* of that MIGRATE: arguments, and keys among them */

@@ -14,6 +14,7 @@
  * If the target has refused keys for another reason, the move ends, too. The error names no key,
  * but the refused ones are those that the source still has. */
 #include "common/memory.h"
+#include "common/rdb.h"
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
@@ -196,20 +197,18 @@ static void step_conflict_list_keys(struct moving_slot *slot)
     step_move_slot_ask(slot, slot->operation->move->source, step_conflict_on_listed, argv, 4);
 }
 
-static void step_conflict_on_source_value(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+/* A payload ends with the RDB version of its server. */
+static struct bytes step_conflict_cut_tail(struct bytes payload)
 {
-    struct moving_slot *slot = context;
-    bool is_gone =
-        reply != NULL && (reply->type == REDIS_REPLY_NIL || reply_error_is(reply, "ASK"));
-    if (!is_gone && (error != NULL || reply->type != REDIS_REPLY_STRING)) {
-        step_move_slot_failed(slot, node, "DUMP", error);
-        return;
-    }
-    bool same = !is_gone &&
-                bytes_equal((struct bytes){ reply->str, reply->len }, buffer_bytes(&slot->value));
+    return (struct bytes){ payload.data,
+        payload.len > RDB_PAYLOAD_TAIL ? payload.len - RDB_PAYLOAD_TAIL : payload.len };
+}
+
+static void step_conflict_take_result(struct moving_slot *slot, bool is_gone, bool same)
+{
+    struct operation *operation = slot->operation;
     if (same && slot->source_imports) {
-        step_conflict_ask(slot, node, "DEL", step_conflict_on_deleted);
+        step_conflict_ask(slot, operation->move->source, "DEL", step_conflict_on_deleted);
         return;
     }
     if (is_gone)
@@ -220,6 +219,93 @@ static void step_conflict_on_source_value(
         step_conflict_name_key(slot);
     slot->compared++;
     step_conflict_compare_next(slot);
+}
+
+/* The order of a set or hash in a payload differs between nodes, and so may its encoding. Returns
+ * the command that lists the contents; NULL for other types, and for fields with an expiry. */
+static const char *step_conflict_choose_listing(struct bytes payload)
+{
+    switch (payload.len > 0 ? (uint8_t)payload.data[0] : RDB_TYPE_STRING) {
+    case RDB_TYPE_SET:
+    case RDB_TYPE_SET_INTSET:
+    case RDB_TYPE_SET_LISTPACK:
+        return "SMEMBERS";
+    case RDB_TYPE_HASH:
+    case RDB_TYPE_HASH_LISTPACK:
+        return "HGETALL";
+    default:
+        return NULL;
+    }
+}
+
+static int step_conflict_compare_members(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* Writes the reply to that command, sorted by member or field. False: it isn't such a list. */
+static bool step_conflict_write_sorted(
+    const redisReply *reply, const char *listing, struct buffer *out)
+{
+    size_t width = strcmp(listing, "HGETALL") == 0 ? 2 : 1;
+    bool is_list = reply != NULL && reply->elements > 0 && reply->elements % width == 0;
+    struct bytes *texts = is_list ? memory_alloc(reply->elements * sizeof *texts) : NULL;
+    for (size_t i = 0; is_list && i < reply->elements; i++)
+        is_list = reply_text(reply->element[i], &texts[i]);
+    if (is_list)
+        qsort(texts, reply->elements / width, width * sizeof *texts, step_conflict_compare_members);
+    for (size_t i = 0; is_list && i < reply->elements; i++) {
+        buffer_append(out, &texts[i].len, sizeof texts[i].len);
+        buffer_append(out, texts[i].data, texts[i].len);
+    }
+    free(texts);
+    return is_list;
+}
+
+static void step_conflict_on_source_members(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    struct buffer members = { 0 };
+    bool same = step_conflict_write_sorted(reply, slot->listing, &members) &&
+                bytes_equal(buffer_bytes(&members), buffer_bytes(&slot->value));
+    buffer_free(&members);
+    step_conflict_take_result(slot, reply != NULL && reply_error_is(reply, "ASK"), same);
+}
+
+static void step_conflict_on_target_members(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    slot->value.len = 0;
+    if (step_conflict_write_sorted(reply, slot->listing, &slot->value))
+        step_conflict_ask(
+            slot, operation->move->source, slot->listing, step_conflict_on_source_members);
+    else
+        step_conflict_take_result(slot, false, false);
+}
+
+static void step_conflict_on_source_value(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    if (reply != NULL && (reply->type == REDIS_REPLY_NIL || reply_error_is(reply, "ASK"))) {
+        step_conflict_take_result(slot, true, false);
+        return;
+    }
+    if (error != NULL || reply->type != REDIS_REPLY_STRING) {
+        step_move_slot_failed(slot, node, "DUMP", error);
+        return;
+    }
+    struct bytes own = step_conflict_cut_tail((struct bytes){ reply->str, reply->len }),
+                 its = step_conflict_cut_tail(buffer_bytes(&slot->value));
+    bool same = bytes_equal(own, its);
+    slot->listing = step_conflict_choose_listing(own);
+    if (!same && slot->listing != NULL && step_conflict_choose_listing(its) != NULL)
+        step_conflict_ask(
+            slot, operation->move->target, slot->listing, step_conflict_on_target_members);
+    else
+        step_conflict_take_result(slot, false, same);
 }
 
 static void step_conflict_on_target_value(

@@ -259,6 +259,30 @@ Test(console_change, killed_reshard_continues, LONG_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
+/* Their DUMP payloads differ: the order of a hash table depends on the node. */
+static void equal_sets_and_hashes_are_no_conflict(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    for (int i = 0; i < 400; i++) {
+        struct node *node = i < 200 ? source : target;
+        int n = i < 200 ? i : 399 - i;
+        node_expect(node, "OK", "ASKING");
+        node_expect(node, "1", "SADD {06S}set member-%d", n);
+        node_expect(node, "OK", "ASKING");
+        node_expect(node, "1", "HSET {06S}hash %d %d", n, n + (i == 200));
+    }
+    const char *reshard =
+        scratch_printf("-p %d reshard --to %s --range 0 --yes", node_port(source), node_id(target));
+    cr_expect(slotctl("%s", reshard) == 1 && slotctl_printed("values for \"{06S}hash\";"), "%s",
+        slotctl_output);
+    node_expect(source, "0", "HSET {06S}hash 199 200");
+    cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
+}
+
+TEST_BOTH(console_change, equal_sets_and_hashes_are_no_conflict, CASE_TEST)
+
 Test(console_change, existing_keys_are_overwritten_only_with_replace)
 {
     enum { MORE = 120 };
