@@ -251,12 +251,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             format_count(&count, keys->existing.count),
             restore->replace ? "" : ": --replace overwrites them");
     cli_print(cli, "\n");
-    cli_set(cli, "doubtful", json_integer(restore->doubtful.count));
-    if (restore->doubtful.count > 0)
-        cli_print(cli,
-            "%s may still have their old values, because the restore was interrupted while writing "
-            "them; they have been used since, so they were skipped: %s\n",
-            format_keys(&count, restore->doubtful.count), restore->doubtful.names);
+    cli_set(cli, "doubtful", json_integer(restore->doubtful));
     bool kept = cli_room_report(&restore->room, &evictions);
     if (keys->failure[0] != '\0')
         return cli_fail(
@@ -270,6 +265,12 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             "%s\nto overwrite all keys again, including those that clients have changed since, "
             "repeat the restore with --replace",
             restore->unsure.text);
+    if (restore->doubtful > 0)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s may still have their old values (see above): the restore was interrupted while "
+            "writing them, and clients may have changed them since\n"
+            "to overwrite all keys again, repeat the restore with --replace",
+            format_keys(&count, restore->doubtful));
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
     if (restore->too_large.count > 0)
@@ -393,8 +394,8 @@ static const struct cli_field restore_fields[] = {
     { "damage", "a description of the unreadable parts of the files, or null" },
     { "functions", "function libraries" },
     { "restored", "keys that were written" },
-    { "doubtful",
-        "keys that an interrupted restore may not have replaced, and that have been used since" },
+    { "doubtful", "keys that an interrupted restore may not have replaced, and that clients may "
+                  "have changed since" },
     { "refused", "keys that the cluster rejected" },
     { "too_large", "keys whose values are larger than the nodes accept" },
     CLI_ROOM_FIELD,

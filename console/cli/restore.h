@@ -42,8 +42,8 @@ struct restore {
     /* The progress of an interrupted restore with --replace: it had written all keys up to
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
-    int64_t begun_at;             /* milliseconds since 1970 */
-    struct cli_key_list doubtful; /* that were not overwritten, because they have been used since */
+    int64_t begun_at;    /* milliseconds since 1970 */
+    int64_t doubtful;    /* keys that were skipped, because clients may have changed them */
     json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
     struct error unsure; /* why restored keys may have been lost since; or empty */
 };

@@ -185,8 +185,13 @@ bool restore_may_replace(
     freeReplyObject(reply);
     if (value.len > 0)
         rdb_lower_payload(&value);
-    if (!bytes_equal(buffer_bytes(&value), buffer_bytes(payload)))
-        cli_key_list_add(&restore->doubtful, name);
+    if (!bytes_equal(buffer_bytes(&value), buffer_bytes(payload))) {
+        value.len = 0;
+        words_quote(&value, name);
+        cli_announce(restore->cli, "skipped, although it may have its old value: %.*s",
+            (int)value.len, value.data);
+        restore->doubtful++;
+    }
     buffer_free(&value);
     return false;
 }

@@ -36,7 +36,7 @@ json_t *slotctl_json(int expected, const char *format, ...)
         SLOTCTL_LIMIT_MS, &slotctl_output, "'%s' --json %s 2>/dev/null", console_path(), line);
     json_t *json = json_loads(slotctl_output, 0, &error);
     cr_assert_not_null(json, "%s: not one JSON document: %s\n%s", line, error.text, slotctl_output);
-    cr_assert_eq(code, expected, "%s: exit code %d\n%s", line, code, slotctl_output);
+    cr_assert(code == expected || expected < 0, "%s: exit code %d\n%s", line, code, slotctl_output);
     cr_assert_eq(json_integer_value(json_object_get(json, "exit_code")), code);
     return json;
 }
