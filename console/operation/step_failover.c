@@ -12,6 +12,7 @@
 #include "console/model/model.h"
 #include "console/model/replica_json.h"
 #include "console/operation/step.h"
+#include "console/operation/step_move_others.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -311,7 +312,43 @@ static void step_failover_compare(struct operation *operation)
     step_failover_ask_info(operation);
 }
 
-/* --- other consoles, see changes.h --- */
+/* --- other consoles, see changes.h and STEP_OTHERS_HANDS_OVER --- */
+
+static void step_failover_on_movers(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes clients;
+    struct other other;
+    struct slot_set slots;
+    for (bool is_listed = error == NULL && reply_text(reply, &clients);
+         is_listed && step_others_next(&clients, &other);) {
+        if (step_others_is_foreign_move(&other) && step_others_gives(&other, &slots)) {
+            step_failover_fail(operation,
+                "another slotctl is moving slots from the primary, and Redis can crash if it hands "
+                "over meanwhile: try again when that has ended");
+            return;
+        }
+    }
+    step_failover_compare(operation);
+}
+
+static void step_failover_on_primary_named(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_ask_words(operation, node, step_failover_on_movers, NULL, "CLIENT", "LIST", NULL);
+}
+
+static void step_failover_exclude_migrations(struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    int peer = step_current(operation)->peer,
+        primary = model_find_id(model, &operation->plan.nodes[peer].id);
+    if (primary != MODEL_NOBODY && model_node_may_hide_keys(model->nodes[primary]))
+        step_ask_words(operation, peer, step_failover_on_primary_named, NULL, "CLIENT", "SETNAME",
+            STEP_OTHERS_HANDS_OVER, NULL);
+    else
+        step_failover_compare(operation);
+}
 
 static void step_failover_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -322,7 +359,7 @@ static void step_failover_on_clients(
         !changes_check_others(clients, &operation->plan.nodes[node].address, &why))
         step_failover_fail(operation, why.text);
     else
-        step_failover_compare(operation);
+        step_failover_exclude_migrations(operation);
 }
 
 static void step_failover_on_named(

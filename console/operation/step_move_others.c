@@ -153,6 +153,11 @@ bool step_others_receives(const struct other *other)
     return other->idle < SILENT_S && bytes_is(step_others_role(other), RECEIVES);
 }
 
+bool step_others_hands_over(const struct other *other)
+{
+    return other->idle < SILENT_S && bytes_is(other->name, STEP_OTHERS_HANDS_OVER);
+}
+
 bool step_others_is_foreign_move(const struct other *other)
 {
     struct buffer own = { 0 };

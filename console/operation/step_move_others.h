@@ -8,6 +8,11 @@
  * CLIENT LIST of the node from which they move. */
 void step_move_others_note(struct plan *plan, const struct plan_step *step, struct bytes clients);
 
+/* The name of a connection to a Redis primary during its failover. Redis 8.6 can crash, or keep the
+ * keys that it has moved, if it hands over during an atomic migration. So a failover and such a
+ * move each name a connection first, and then look for the other's. */
+#define STEP_OTHERS_HANDS_OVER "slotctl-hands-over"
+
 /* One line of CLIENT LIST. */
 struct other {
     struct bytes address, name, command;
@@ -19,6 +24,8 @@ bool step_others_next(struct bytes *text, struct other *other);
 /* Whether a slotctl gives slots of this node to another one, or gives it slots of others. */
 bool step_others_gives(const struct other *other, struct slot_set *slots);
 bool step_others_receives(const struct other *other);
+/* Whether a slotctl is replacing this node with its replica. */
+bool step_others_hands_over(const struct other *other);
 /* Whether a slotctl other than this process does either. */
 bool step_others_is_foreign_move(const struct other *other);
 /* Whether the last command of the connection moves slots, was sent in the last seconds, and isn't

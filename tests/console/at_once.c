@@ -127,6 +127,24 @@ TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing, VARIANT_TEST)
 TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
 
 /* The name of a connection shows that another slotctl is moving slots to the node. */
+Test(console_at_once, redis_does_not_hand_over_during_an_atomic_migration, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    slotctl_wait_clean(cluster);
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:100-199");
+    cr_expect(slotctl("-p %d --yes failover %d", port, node_port(source)) == 1 &&
+                  slotctl_printed("another slotctl is moving slots"),
+        "%s", slotctl_output);
+    node_expect(source, "OK", "CLIENT SETNAME slotctl-hands-over");
+    cr_expect(
+        slotctl("-p %d --yes --move-method atomic reshard --to %d --range 0", port, port) == 0 &&
+            slotctl_printed("is failing over"),
+        "%s", slotctl_output);
+}
+
 Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
