@@ -17,11 +17,17 @@ const char findings_announce_advice[] =
     "has these) to an address that clients and replicas can reach, or open that port in the "
     "firewall";
 
+static bool findings_is_open_slot(const struct finding *finding)
+{
+    return strcmp(finding->row->name, "slots-open") == 0;
+}
+
 /* The cause of the errors on a node whose cluster_state is fail: slots that no node serves. */
 static const struct finding *findings_slot_problem(const struct findings *findings)
 {
     for (size_t i = 0; i < findings->total; i++)
-        if (findings->items[i]->slots != NULL && findings->items[i]->severity == FINDING_PROBLEM)
+        if (findings->items[i]->slots != NULL && findings->items[i]->severity == FINDING_PROBLEM &&
+            !findings_is_open_slot(findings->items[i]))
             return findings->items[i];
     return NULL;
 }
@@ -242,6 +248,10 @@ static void findings_find_forgotten(
         if (model->nodes[i]->slot_count > 0)
             finding->severity = FINDING_PROBLEM;
         finding_set_repair(finding, model, REPAIR_MEET, i);
+        /* No key can move while the cluster is down for lack of that node's slots. */
+        for (size_t f = 0; f < findings->total && model->nodes[i]->slot_count > 0; f++)
+            if (findings_is_open_slot(findings->items[f]) && findings->items[f]->cause == NULL)
+                findings->items[f]->cause = finding;
     }
 }
 
