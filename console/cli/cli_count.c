@@ -1,9 +1,11 @@
 #include "console/cli/cli_count.h"
 
+#include "common/memory.h"
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
 #include "console/model/slot_load.h"
+#include <stdlib.h>
 
 enum {
     COUNT_MS = 60000,
@@ -66,6 +68,22 @@ void cli_count_keys_at_risk(struct cli *cli)
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (any_deletes && cli_count_keys(cli, &all, false))
         cli_count_keys_elsewhere(cli);
+}
+
+void cli_count_hidden_keys(struct cli *cli)
+{
+    struct model *model = cli->model;
+    int *nodes = memory_alloc(model->node_count * sizeof *nodes);
+    size_t count = 0;
+    bool done = false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
+            model_node_may_hide_keys(model->nodes[i]))
+            nodes[count++] = i;
+    if (count > 0)
+        cli_count_finish(
+            cli, model_key_count_start_at(model, nodes, count, cli_count_on_done, &done), &done);
+    free(nodes);
 }
 
 void cli_count_keys_of_successors(struct cli *cli, int node)

@@ -80,6 +80,7 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = cli_model_for_moves(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
+    cli_count_hidden_keys(cli);
     struct slot_set ranges = { { 0 } };
     struct plan_reshard_request request = { 0 };
     int *sources = memory_alloc(model->node_count * sizeof *sources);

@@ -664,7 +664,12 @@ static void findings_find_hidden_keys(
             "restart deletes them",
             finding_node_name(model, i).text, format_keys(&keys, node->hidden_keys));
         finding_set_repair(finding, model, REPAIR_REVEAL_KEYS, i);
-        finding_advise(finding, "%s fix keys-hidden slots-open", finding_command(model, node).text);
+        finding_advise(finding,
+            "they may be the only copy, as after an interrupted move, or an outdated one, as after "
+            "a failover during an atomic migration. To merge them, run %s fix keys-hidden "
+            "slots-open --merge all; no key is lost, but deleted keys reappear. To discard them, "
+            "run TRIMSLOTS on %s for the slots that it neither owns nor imports",
+            finding_command(model, node).text, finding->name);
     }
 }
 

@@ -719,6 +719,13 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
                 "how to merge or discard it",
                 finding_node_name(model, to).text);
         }
+        if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {
+            plan_free(plan);
+            return error_set(error,
+                "%s has hidden keys, which may be outdated copies of these slots, and would become "
+                "visible; slotctl check shows how to merge or discard them",
+                finding_node_name(model, to).text);
+        }
         plan_build_note_absent_replicas(plan, model, to);
     }
     return true;

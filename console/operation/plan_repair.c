@@ -217,8 +217,8 @@ static void plan_repair_write_command(const struct plan *plan, struct buffer *ou
     if (moves_keys && strcmp(plan->finding, "slots-open") != 0)
         buffer_append_text(out, " slots-open");
     plan_repair_write_loss(plan, out);
-    if (plan->merges) {
-        struct slot_set slots = plan_repair_moved_slots(plan);
+    if (plan->merges || plan->hides_keys) {
+        struct slot_set slots = plan_named_slots(plan);
         buffer_append_text(out, " --merge ");
         format_ranges(&slots, 0, out);
     }

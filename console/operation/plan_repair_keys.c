@@ -149,7 +149,8 @@ bool plan_repair_move_keys(const struct repair *repair)
 
 /* SETSLOT IMPORTING has to name a source, but any other primary will do. Slots that are open are
  * left alone, because their own repair comes first, unless they have no owner: then another node
- * may have opened them for the same search. */
+ * may have opened them for the same search. Keys that are found look like those of an interrupted
+ * move, so slots with an owner are searched only if the user wants them to be merged. */
 bool plan_repair_reveal_keys(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -170,16 +171,23 @@ bool plan_repair_reveal_keys(const struct repair *repair)
         bool is_unowned = slot->owner == MODEL_NOBODY || slot->denied;
         bool is_searched = is_unowned && slot->migrating_to == MODEL_NOBODY &&
                            !model_view_has_move(&model->nodes[index]->view, s);
-        if ((slot->owner != index || slot->denied) && slot->second_owner != index &&
-            (!open_slots_has(model, s) || is_searched))
+        bool is_wanted = is_unowned || (repair->accepted.merged != NULL &&
+                                           slot_set_has(repair->accepted.merged, s));
+        if (is_wanted && (slot->owner != index || slot->denied) && slot->second_owner != index &&
+            (!open_slots_has(model, s) || is_searched)) {
             slot_set_add(&slots, s);
+            repair->plan->merges |= !is_unowned;
+        }
     }
+    if (slot_set_is_empty(&slots))
+        return error_set(repair->error, "%s", repair->finding->advice);
     int node = plan_add_node(repair->plan, model, index);
     struct plan_step *step =
         plan_add_step(repair->plan, PLAN_REVEAL, node, plan_add_node(repair->plan, model, source));
     step->slots = memory_copy(&slots, sizeof slots);
     step->keys = model->nodes[index]->hidden_keys;
-    plan_note(repair->plan, "afterwards, slotctl fix slots-open moves the keys to their owners");
+    plan_note(repair->plan, "afterwards, slotctl fix slots-open moves the keys to their owners%s",
+        repair->plan->merges ? ": keys that these have deleted come back" : "");
     return true;
 }
 

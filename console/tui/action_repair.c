@@ -63,6 +63,14 @@ static const struct finding *action_find_again(
     return NULL;
 }
 
+/* The slots whose keys the user can merge. Those of hidden keys aren't known. */
+static struct slot_set action_mergeable_slots(const struct finding *finding)
+{
+    struct slot_set all = { { 0 } };
+    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+    return finding->slots != NULL ? *finding->slots : all;
+}
+
 static bool action_plan_repair(
     const struct tui *tui, const void *context, struct plan *plan, struct error *error)
 {
@@ -70,8 +78,10 @@ static bool action_plan_repair(
     const struct finding *finding = action_find_again(tui->model, request);
     if (finding == NULL)
         return error_set(error, "the problem has been resolved");
+    struct slot_set merged =
+        finding->slots != NULL ? request->slots : action_mergeable_slots(finding);
     struct plan_loss accepted = { request->lossy ? &request->slots : NULL,
-        .merged = request->merges ? &request->slots : NULL };
+        .merged = request->merges ? &merged : NULL };
     return plan_repair(tui->model, finding, &accepted, plan, error);
 }
 
@@ -186,6 +196,7 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
     const struct finding *finding, bool safe)
 {
     bool has_reason = finding->reason != NULL;
+    struct slot_set mergeable = action_mergeable_slots(finding);
     struct error ignored;
     if (has_reason)
         choice_dialog_add_row(dialog, REPAIR_REASON, -1, "Repair the cause: show the options");
@@ -206,7 +217,7 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
         choice_dialog_add_row(dialog, REPAIR_WITH_LOSS, -1, "Repair it and accept the loss");
     if (finding->repair != REPAIR_NONE && !safe &&
         plan_repair_is_possible(
-            model, finding, &(struct plan_loss){ .merged = finding->slots }, &ignored))
+            model, finding, &(struct plan_loss){ .merged = &mergeable }, &ignored))
         choice_dialog_add_row(dialog, REPAIR_MERGE, -1, "Merge the copy: show the plan");
 }
 

@@ -314,7 +314,7 @@ static void expect_import_to_report_strays(void)
     leave_key(cluster->nodes[1], cluster->nodes[0], "{b}left", "x");
     cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("1 key could not be copied"), "%s", slotctl_output);
-    cr_assert_eq(slotctl("-p %d --yes fix keys-hidden slots-open keys-elsewhere",
+    cr_assert_eq(slotctl("-p %d --yes fix keys-hidden slots-open keys-elsewhere --merge all",
                      cluster_first_port(cluster)),
         0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s", import), 0, "%s", slotctl_output);
@@ -485,7 +485,9 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
     cr_expect_eq(slotctl("-p %d --dry-run resume 1", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl_printed("even if clients have changed them"),
         strncmp(command, "restore", 7) == 0, "%s", slotctl_output);
-    json_t *resume = slotctl_json(0, "-p %d resume 1 --yes", port);
+    json_t *resume = slotctl_json(-1, "-p %d resume 1 --yes", port);
+    const json_t *result = json_array_get(json_object_get(resume, "results"), 0);
+    cr_expect_eq(number(resume, "exit_code"), number(result, "doubtful") > 0, "%s", slotctl_output);
     node_expect(node, "2", "FCALL version 0");
     cr_expect_eq(count_many(node, 1, "newer"), newer);
     return resume;

@@ -231,10 +231,16 @@ Test(console_fix, hidden_keys_are_located, LONG_TEST)
     cr_expect_eq(slotctl("-p %d rolling --at %d --yes true", port, node_port(other)), 1);
     cr_expect(slotctl_printed("may run CLUSTER SLOT-STATS"), "%s", slotctl_output);
     node_expect(other, "OK", "ACL SETUSER default +@all");
+    cr_expect(slotctl("-p %d fix --yes", port) == 1 && slotctl_printed("--merge all"), "%s",
+        slotctl_output);
+    cr_expect(slotctl("-p %d reshard --to %d --range %u --yes", port, node_port(other),
+                  slot_of_key(BYTES("{a}"))) == 1 &&
+                  slotctl_printed("has hidden keys"),
+        "%s", slotctl_output);
 
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTS %u", slot_of_key(BYTES("{d}")));
-    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix --yes --merge all", port), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("lost"), "%s", slotctl_output);
     expect_clean(port);
     node_expect(owner, "value", "GET {a}:left");
@@ -521,6 +527,23 @@ static void forgotten_target_of_a_move_is_met_again(void)
 }
 
 TEST_BOTH(console_fix, forgotten_target_of_a_move_is_met_again, VARIANT_TEST)
+
+Test(console_fix, a_forgotten_owner_is_met_again_before_its_keys_are_moved, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    unsigned slot = slot_of_key(BYTES("{a}"));
+    int port = node_port(source);
+    node_expect(source, "OK", "SET {a} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {a} 0 5000", node_port(target));
+    slotctl("-p %d status", port);
+    for (int i = 0; i < 3; i += 2)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
+    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    node_expect(source, "value", "GET {a}");
+}
 
 /* All connections are taken when the user confirms: only slotctl's own is left. */
 Test(console_fix, a_full_node_takes_more_clients)
