@@ -21,7 +21,8 @@ bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
     int other =
         node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
     return other != MODEL_NOBODY && (node->replica || node->slot_count > 0) &&
-           !model_version_reads(node->figures.version, model->nodes[other]->figures.version);
+           (!model_version_reads(node->figures.version, model->nodes[other]->figures.version) ||
+               model_node_may_misplace_keys(node));
 }
 
 struct rolling_sync rolling_sync_begin(
@@ -32,6 +33,7 @@ struct rolling_sync rolling_sync_begin(
                             *primary = rolling_sync_primary(model, index);
     struct rolling_sync before = { .is_required = is_required ||
                                                   model_node_has_skipped_writes(node) ||
+                                                  model_node_may_misplace_keys(node) ||
                                                   model_missing_keys(model, node) > 0 };
     memcpy(before.run_id, node->run_id, sizeof before.run_id);
     if (primary != NULL) {
@@ -66,6 +68,8 @@ int rolling_sync_finish(
             "%s needs a full sync, but is not a replica now; slotctl check shows the state of its "
             "shard",
             node->name);
+    if (rolling_sync_has_happened(model->nodes[index], primary, before))
+        return CLI_DONE;
     if (!model_node_reads_all(model->nodes[index], primary))
         return !before->is_required
                    ? CLI_DONE
@@ -74,10 +78,10 @@ int rolling_sync_finish(
                          "After this restart, slotctl check may no longer report that it has "
                          "skipped writes. Upgrade it, or use slotctl replace",
                          node->name);
-    if (rolling_sync_has_happened(model->nodes[index], primary, before))
-        return CLI_DONE;
-    cli_print(cli, "%s may have skipped commands before its upgrade, so it needs a full sync\n",
-        node->name);
+    cli_print(cli, "%s may have %s, so it needs a full sync\n", node->name,
+        model_node_may_misplace_keys(model->nodes[index])
+            ? "applied writes to the wrong database since its restart"
+            : "skipped commands before its upgrade");
     int code = plan_full_sync(model, index, &plan, &error)
                    ? cli_plan_run(cli, &plan)
                    : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

@@ -1,17 +1,18 @@
 /* A replica that is older than its primary skips the commands that it doesn't know, until the
  * moment it is stopped. After a restart from its RDB file, it would continue at its offset, and
- * nothing would show what it lacks. So `rolling` makes sure that it gets a full sync. */
+ * nothing would show what it lacks. So `rolling` makes sure that it gets a full sync. The same goes
+ * for a node with model_node_may_misplace_keys. */
 #ifndef CONSOLE_CLI_ROLLING_SYNC_H
 #define CONSOLE_CLI_ROLLING_SYNC_H
 
 #include "console/cli/cli_nodes.h"
 
-/* Whether the node is older than its primary, or than the replica that would take over from it. */
+/* Whether the node is older than its primary, or than the replica that would take over from it, or may misplace keys. */
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
 
 /* The state of a node and its primary just before the node's command. */
 struct rolling_sync {
-    bool is_required; /* by --full-sync, or because the node is known to have skipped writes */
+    bool is_required; /* by --full-sync, or because the node is likely to lack writes */
     char run_id[41], primary_run_id[41];
     int64_t partial_syncs; /* of the primary */
 };

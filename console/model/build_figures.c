@@ -169,32 +169,46 @@ void model_build_cut_info(struct bytes info, struct buffer *out)
     }
 }
 
+/* Redis and Valkey have different names for this number, and slotd reports both. */
+static int64_t build_count_expiring_hashes(const char *line)
+{
+    const char *redis = strstr(line, ",subexpiry="),
+               *valkey = strstr(line, ",keys_with_volatile_items=");
+    const char *field = redis != NULL ? redis : valkey;
+    long long count = 0;
+    return field != NULL && sscanf(field, "%*[^=]=%12lld", &count) == 1 && count > 0 ? count : 0;
+}
+
 /* Reads lines like "db0:keys=10,expires=0,avg_ttl=0". A database without keys has none. */
 static void build_read_keyspace(struct bytes info, struct model_figures *figures)
 {
     double ttl_sum = 0;
-    figures->keys = figures->expires = 0;
+    figures->keys = figures->expires = figures->expiring_hashes = figures->first_database_keys = 0;
     figures->database_count = 0;
     while (info.len > 0) {
         struct bytes line = build_take_line(&info);
-        char text[128];
+        char text[200];
         unsigned database;
         long long keys, expires, ttl = 0;
         if (!build_is_numbered(line, "db"))
             continue;
-        snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(line, 127));
+        snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(line, sizeof text - 1));
         if (sscanf(text, "db%9u:keys=%12lld,expires=%12lld,avg_ttl=%15lld", &database, &keys,
                 &expires, &ttl) < 3)
             continue;
         figures->keys += keys;
+        figures->first_database_keys += database == 0 ? keys : 0;
         figures->expires += expires;
+        figures->expiring_hashes += build_count_expiring_hashes(text);
         ttl_sum += expires > 0 && ttl > 0 ? (double)ttl * (double)expires : 0;
         if (figures->database_count < MODEL_DATABASES_MAX)
             figures->databases[figures->database_count] = database;
         figures->database_count++;
     }
-    figures->average_ttl =
-        figures->expires > 0 ? (int64_t)fmin(ttl_sum / (double)figures->expires, 1e15) : 0;
+    double expires = (double)figures->expires, ttl = expires > 0 ? ttl_sum / expires : 0;
+    if (figures->expired > 0 && figures->uptime > 0) /* Little's law */
+        ttl = fmin(ttl, 1000 * expires * (double)figures->uptime / (double)figures->expired);
+    figures->average_ttl = (int64_t)fmin(fmax(ttl, 0), 1e15);
 }
 
 /* Looks for a line like "module:name=ReJSON,ver=80000". */

@@ -148,21 +148,34 @@ static const struct model_node *model_primary_to_compare(
                : NULL;
 }
 
+/* See model_node_may_misplace_keys. A write to an existing key only adds a key to database 0. */
+static int64_t model_misplaced_keys(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *its = &primary->figures, *own = &replica->figures;
+    if (!model_node_may_misplace_keys(replica) || !model_node_has_databases(primary))
+        return 0;
+    int64_t count =
+        own->first_database_keys - its->first_database_keys - model_keys_in_doubt(its, own);
+    return count > 0 ? count : 0;
+}
+
 /* A replica may be allowed to evict keys by itself. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return primary != NULL &&
-                   (replica->figures.evicted <= 0 || model_node_ignores_maxmemory(replica))
-               ? model_missing_between(&primary->figures, &replica->figures)
-               : 0;
+    if (primary == NULL || (replica->figures.evicted > 0 && !model_node_ignores_maxmemory(replica)))
+        return 0;
+    int64_t missing = model_missing_between(&primary->figures, &replica->figures);
+    return missing > 0 ? missing : model_misplaced_keys(primary, replica);
 }
 
 /* A primary that has restarted has another replication ID. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return primary != NULL && strcmp(primary->figures.replid, replica->figures.replid) == 0
+    return primary != NULL && strcmp(primary->figures.replid, replica->figures.replid) == 0 &&
+                   model_misplaced_keys(primary, replica) == 0
                ? model_missing_between(&replica->figures, &primary->figures)
                : 0;
 }

@@ -187,6 +187,13 @@ bool model_node_deletes_strays_if_promoted(const struct model_node *node)
     return model_version_deletes_strays_if_promoted(node->figures.version);
 }
 
+bool model_node_may_misplace_keys(const struct model_node *node)
+{
+    return strncmp(node->figures.version, "valkey ", 7) == 0 &&
+           (setting_number(&node->settings, SETTING_DATABASES, 1) > 1 ||
+               model_node_has_databases(node));
+}
+
 bool model_node_has_databases(const struct model_node *node)
 {
     return node->figures.database_count > 1 ||

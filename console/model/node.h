@@ -78,10 +78,13 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 /* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
     int64_t keys, expires; /* of all databases */
-    int64_t average_ttl;   /* ms, of the keys with an expiry; 0: not known */
-    int64_t expired,
-        loaded_expired;  /* keys, since its start; in the last RDB file that it has read */
-    int64_t keys_margin; /* by this much, `keys` may differ from the count at `offset` */
+    /* In ms, how long the keys with an expiry have left on average. It is less than avg_ttl if keys
+     * have expired faster than that suggests, as with a mix of short and long TTLs. 0: not known. */
+    int64_t average_ttl;
+    int64_t expiring_hashes; /* with fields that expire, and that take the key with them */
+    int64_t expired;         /* keys, since its start */
+    int64_t loaded_expired;  /* keys of the last RDB file that it has read */
+    int64_t keys_margin;     /* by this much, `keys` may differ from the count at `offset` */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
     int64_t memory_swapped;                              /* bytes; -1: not reported */
     int64_t host_memory;                                 /* bytes that its host has */
@@ -138,6 +141,7 @@ struct model_figures {
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */
     unsigned databases[MODEL_DATABASES_MAX], database_count;
+    int64_t first_database_keys; /* those of database 0 */
 };
 
 /* Keys of a slot that the node doesn't own. */
@@ -185,7 +189,7 @@ struct model_last_seen {
     char address[ADDRESS_TEXT_MAX]; /* empty: not known */
     char run_id[41];
     char version[MODEL_VERSION_MAX];
-    int64_t keys, expires, average_ttl; /* as in model_figures */
+    int64_t keys, expires, average_ttl, expiring_hashes; /* as in model_figures */
     char replid[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
@@ -373,6 +377,9 @@ bool model_node_deletes_strays_if_promoted(const struct model_node *node);
 bool model_version_deletes_strays_if_promoted(const char *version);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
+/* Whether it is Valkey with several databases. After a restart from its RDB file, a replica of 9.1
+ * applies writes to database 0 until its primary selects another one. */
+bool model_node_may_misplace_keys(const struct model_node *node);
 /* Whether the node has keys in databases other than 0. */
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */

@@ -386,6 +386,30 @@ static void all_databases_are_counted_repaired_and_shown(void)
 
 TEST_WITH_VALKEY(all_databases_are_counted_repaired_and_shown)
 
+/* The write to an existing key gives the replica an additional key in database 0. */
+Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_lost, LONG_TEST)
+{
+    choose_server("valkey");
+    cluster = cluster_start(1, 1, "cluster-databases 4\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    port = node_port(primary);
+    node_expect(primary, "OK", "SELECT 3");
+    node_expect(primary, "OK", "SET key old");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_try(replica, "SHUTDOWN SAVE");
+    node_wait_exit(replica, 20000);
+    node_restart(replica);
+    node_expect(primary, "OK", "SET key new");
+    wait_until(20000, node_in_sync(replica, primary));
+    if (node_integer(replica, "DBSIZE") == 0)
+        cr_skip_test("this version of Valkey keeps the selected database");
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    expect_done("-p %d --yes fix replica-incomplete", port);
+    node_expect(replica, "0", "DBSIZE");
+    expect_done("-p %d --yes rolling --at %d true", port, node_port(replica));
+    cr_expect(slotctl_printed("to the wrong database"), "%s", slotctl_output);
+}
+
 /* Slot 0 has one small key in database 0, and 40 of 10 KB in database 3. */
 static void all_databases_count_toward_the_size_of_a_slot(void)
 {

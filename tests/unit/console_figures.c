@@ -128,7 +128,7 @@ static const char whole_info[] =
     "min_slaves_good_slaves:1\r\nslave0:ip=127.0.0.1,port=7004,state=online,offset=40,lag=0\r\n"
     "repl_keys_margin:2\r\nmaster_repl_offset:46\r\nrepl_backlog_size:47\r\n\r\n# "
     "CPU\r\nused_cpu_sys:48.1\r\n\r\n"
-    "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=53";
+    "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=53,subexpiry=54";
 
 Test(console_figures, info_that_is_cut_says_the_same)
 {
