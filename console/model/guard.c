@@ -202,6 +202,23 @@ static bool guard_fail_surplus(const struct model *model, int replica, struct er
         recovery_describe_surplus(model, replica).text);
 }
 
+static bool guard_fail_sync(const struct model *model, int replica, struct error *error)
+{
+    return error_set(error,
+        "%s may have writes that its primary %s lacks, and this could delete them. slotctl "
+        "check shows how to save them; afterwards, or if nobody needs them, stop the replica "
+        "or let it synchronize",
+        finding_node_name(model, replica).text,
+        finding_node_name(model, guard_primary_of(model, replica)).text);
+}
+
+/* For a change that makes the replicas of this primary follow another node. */
+static bool guard_check_followers(const struct model *model, int primary, struct error *error)
+{
+    int keeper = model_find_replica(model, primary, recovery_may_have_more);
+    return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
+}
+
 /* While its primary is lost, loading or empty, a replica may have the only copy of the keys. */
 static bool guard_check_replica(const struct model *model, int node, struct error *error)
 {
@@ -221,11 +238,7 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
     if (guard_has_surplus(model, node))
         return guard_fail_surplus(model, node, error);
     if (!lost && recovery_risks_sync(model, node))
-        return error_set(error,
-            "%s may have writes that its primary %s lacks, and this would delete them. slotctl "
-            "check shows how to save them; afterwards, or if nobody needs them, stop the replica "
-            "or let it synchronize",
-            finding_node_name(model, node).text, finding_node_name(model, primary).text);
+        return guard_fail_sync(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -309,7 +322,8 @@ static bool guard_check_source(
         return true;
     keeper = model_find_replica(model, primary, guard_has_surplus);
     return keeper != MODEL_NOBODY ? guard_fail_surplus(model, keeper, error)
-                                  : guard_check_emptied(model, primary, leaving, error);
+                                  : guard_check_followers(model, primary, error) &&
+                                        guard_check_emptied(model, primary, leaving, error);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)
@@ -516,7 +530,8 @@ static bool guard_check_hand_over(
             "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
             "reconnects; slotctl check may show the cause",
             name.text, finding_node_name(model, primary).text);
-    if (!guard_check_json(model, replica, primary, error) ||
+    if (!guard_check_followers(model, primary, error) ||
+        !guard_check_json(model, replica, primary, error) ||
         !guard_check_inherits_moves(model, replica, primary, error) ||
         !guard_check_strays(model, replica, primary, error))
         return false;
