@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/recovery.h"
+#include <math.h>
 #include <string.h>
 
 enum {
@@ -15,14 +16,17 @@ enum {
 
 /* Indexed by shard number, which is never reused. */
 struct model_shard_keys {
-    char run_id[41];               /* of the primary's process; empty: not known yet */
-    struct node_id primary;        /* the same */
-    int64_t keys, expires, offset; /* as last reported */
+    char run_id[41];             /* of the primary's process; empty: not known yet */
+    struct node_id primary;      /* the same */
+    struct model_last_seen seen; /* its keys and offset, as last reported */
+    int64_t seen_at;             /* client_now() */
     unsigned slots;
     struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
-    int64_t missing_since;     /* client_now() when a new process had fewer keys; 0: none has */
-    char lacking_run_id[41];   /* of the last such process */
-    int64_t kept;              /* the keys that it had then; clients may have added others since */
+    /* The last new process that had less data, and the loss as it first appeared: clients may add
+     * other keys later. */
+    char lacking_run_id[41];
+    struct model_event loss;
+    int64_t missing_since; /* client_now() when the first such process was seen; 0: none was */
 };
 
 static struct model_shard_keys *lost_keys_of(struct model *model, unsigned number)
@@ -37,31 +41,6 @@ static struct model_shard_keys *lost_keys_of(struct model *model, unsigned numbe
     return &model->shard_keys[number];
 }
 
-/* The most keys that a new process can have retained. If it started empty, all its keys are new. */
-static int64_t lost_keys_count_kept(
-    const struct model_shard_keys *had, const struct model_node *primary)
-{
-    if (strcmp(had->lacking_run_id, primary->run_id) == 0)
-        return had->kept;
-    return node_id_equal(&had->primary, &primary->id) && recovery_started_empty(primary)
-               ? 0
-               : primary->figures.keys;
-}
-
-/* A replica that has followed the old primary
- * beyond its last answer has also applied the clients' deletions, unless it has skipped writes. */
-static bool lost_keys_lacks(const struct model_shard_keys *had, const struct model_node *primary)
-{
-    bool has_skipped =
-        model_node_has_skipped_writes(primary) || node_id_equal(&had->incomplete, &primary->id);
-    if (!node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 && !has_skipped &&
-        primary->figures.offset > had->offset)
-        return false;
-    int64_t few = had->keys / FEW_OF > FEW ? had->keys / FEW_OF : FEW;
-    struct model_last_seen seen = { .keys = had->keys, .expires = had->expires };
-    return recovery_count_unexpired(&seen, 0, primary) - lost_keys_count_kept(had, primary) > few;
-}
-
 struct model_event lost_keys_event(int64_t wall, bool certain)
 {
     return (struct model_event){ .wall = wall,
@@ -70,18 +49,73 @@ struct model_event lost_keys_event(int64_t wall, bool certain)
         .finding = "keys-lost" };
 }
 
-static void lost_keys_log(struct model *model, const struct model_shard *shard,
-    const struct model_shard_keys *had, int64_t wall)
+/* For a primary that has restarted. The number of keys may be the same, as with streams. */
+static bool lost_keys_find_rollback(const struct model *model, int primary,
+    const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[primary];
+    int64_t bytes = recovery_count_rolled_back(seen, node);
+    struct format size;
+    if (bytes == 0)
+        return false;
+    *loss = lost_keys_event(wall, true);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost at least %s of writes: %s was restarted with an older RDB file",
+        model->shards[node->shard].letter, format_bytes(&size, bytes),
+        finding_node_name(model, primary).text);
+    return true;
+}
+
+/* Whether the new primary has followed the old one beyond its last answer, so that it has also
+ * applied the clients' deletions, and has skipped no writes. */
+static bool lost_keys_has_followed(
+    const struct model_shard_keys *had, const struct model_node *primary)
+{
+    return !node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 &&
+           !model_node_has_skipped_writes(primary) &&
+           !node_id_equal(&had->incomplete, &primary->id) &&
+           primary->figures.offset > had->seen.offset;
+}
+
+/* The most of the keys that were seen that can have expired on a new process. Its counters include
+ * other keys, such as those of an older file. */
+static int64_t lost_keys_count_expired(
+    const struct model_last_seen *seen, const struct model_figures *figures)
+{
+    double counted = figures->expired < 0
+                         ? HUGE_VAL
+                         : (double)figures->expired + fmax((double)figures->loaded_expired, 0);
+    return (int64_t)fmin(counted, (double)seen->expires) + seen->expiring_hashes;
+}
+
+/* Compares a new primary process with the previous one. If it started empty, all its keys are new. */
+static bool lost_keys_find_loss(const struct model *model, const struct model_shard *shard,
+    const struct model_shard_keys *had, int64_t wall, struct model_event *loss)
 {
     const struct model_node *primary = model->nodes[shard->primary];
+    const struct model_last_seen *seen = &had->seen;
+    bool restarted = node_id_equal(&had->primary, &primary->id);
+    bool is_refilled = restarted && recovery_started_empty(primary);
+    int64_t kept = is_refilled ? 0 : primary->figures.keys;
+    int64_t few = kept == 0 ? 0 : seen->keys / FEW_OF > FEW ? seen->keys / FEW_OF : FEW;
+    int64_t expired = is_refilled && primary->figures.loaded_expired <= 0
+                          ? 0
+                          : lost_keys_count_expired(seen, &primary->figures);
+    bool certain =
+        seen->keys - expired - kept > few && (seen->keys > FEW || recovery_saves_nothing(primary));
+    if (lost_keys_has_followed(had, primary))
+        return false;
+    if (!certain &&
+        recovery_count_unexpired(seen, primary->figures_at - had->seen_at) - kept <= few)
+        return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, loss);
     struct format lost, all;
-    struct model_event event = lost_keys_event(wall, true);
-    text_print(event.text, sizeof event.text, "shard %s has lost %s of %s: %s %s", shard->letter,
-        format_count(&lost, had->keys - lost_keys_count_kept(had, primary)),
-        format_keys(&all, had->keys), finding_node_name(model, shard->primary).text,
-        node_id_equal(&had->primary, &primary->id) ? "was restarted without them"
-                                                   : "took over without them");
-    model_log_copy(&model->log, &event);
+    *loss = lost_keys_event(wall, certain);
+    text_print(loss->text, sizeof loss->text, "shard %s has lost %s of %s%s: %s %s", shard->letter,
+        format_count(&lost, seen->keys - kept), format_keys(&all, seen->keys),
+        certain ? "" : ", unless they had expired or been deleted",
+        finding_node_name(model, shard->primary).text,
+        restarted ? "was restarted without them" : "took over without them");
+    return true;
 }
 
 void lost_keys_find(struct model *model, int64_t now, int64_t wall)
@@ -96,13 +130,15 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             continue;
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
-        if (!same && !slept && had->slots == shard->slot_count && lost_keys_lacks(had, primary)) {
-            had->missing_since = had->missing_since != 0 ? had->missing_since : now;
-            had->kept = lost_keys_count_kept(had, primary);
+        if (!same && !slept && had->slots == shard->slot_count &&
+            (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
+                lost_keys_find_loss(model, shard, had, wall, &had->loss))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
+            had->missing_since = had->missing_since != 0 ? had->missing_since : now;
             if (now - had->missing_since < SETTLE_MS)
                 continue;
-            lost_keys_log(model, shard, had, wall);
+            had->loss.wall = wall;
+            model_log_copy(&model->log, &had->loss);
         }
         struct node_id incomplete = same ? had->incomplete : (struct node_id){ "" };
         for (unsigned m = 0; m < shard->member_count; m++)
@@ -110,9 +146,8 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
                 incomplete = model->nodes[shard->members[m]]->id;
         *had = (struct model_shard_keys){ .primary = primary->id,
             .incomplete = incomplete,
-            .keys = primary->figures.keys,
-            .expires = primary->figures.expires,
-            .offset = primary->figures.offset,
+            .seen = recovery_last_known(primary),
+            .seen_at = primary->figures_at,
             .slots = shard->slot_count };
         memcpy(had->run_id, primary->run_id, sizeof had->run_id);
     }
@@ -206,18 +241,18 @@ static int64_t lost_keys_count_left(
 }
 
 static int64_t lost_keys_count_unexpired(
-    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+    const struct model *model, const struct model_last_seen *seen)
 {
-    return recovery_count_unexpired(seen, model->merged_wall - seen->wall, node);
+    return recovery_count_unexpired(seen, model->merged_wall - seen->wall);
 }
 
-/* Whether a primary lacks most of the keys that were seen, and can't have expired. */
-static bool lost_keys_has_shrunk(
-    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+/* Whether a primary lacks most of the unexpired keys that were seen, if these are more than `few`. */
+static bool lost_keys_has_shrunk(const struct model *model, const struct model_last_seen *seen,
+    const struct model_node *node, int64_t few)
 {
-    int64_t lasting = lost_keys_count_unexpired(model, seen, node);
-    return lost_keys_has_answered(node) && lasting > FEW &&
-           lost_keys_count_left(seen, node) < lasting / 2;
+    int64_t lasting = lost_keys_count_unexpired(model, seen);
+    return lost_keys_has_answered(node) && lasting > few &&
+           2 * lost_keys_count_left(seen, node) < lasting;
 }
 
 /* The offset up to which the node has the replication history that was seen; -1: not known. */
@@ -237,7 +272,7 @@ static bool lost_keys_has_received(
 {
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
-           node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen, node) / 2;
+           2 * node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen);
 }
 
 /* Whether clients have deleted most keys of some shard, which means that they flushed the
@@ -247,7 +282,7 @@ static bool lost_keys_was_flushed(const struct model *model)
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i],
                                 *owner = lost_keys_find_last_owner(model, node);
-        if (owner != NULL && lost_keys_has_shrunk(model, &owner->last_seen, node) &&
+        if (owner != NULL && lost_keys_has_shrunk(model, &owner->last_seen, node, FEW) &&
             lost_keys_has_received(model, &owner->last_seen, node))
             return true;
     }
@@ -271,14 +306,26 @@ static bool lost_keys_is_pending(
            model->shard_keys[shard->number].missing_since != 0;
 }
 
+/* Whether the primary lacks most keys, and clients aren't known to have deleted them. */
+static bool lost_keys_lacks_most(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    return lost_keys_has_shrunk(
+               model, seen, node, lost_keys_count_left(seen, node) == 0 ? 0 : FEW) &&
+           !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
+}
+
 static enum lost_keys_result lost_keys_decide(
     const struct model *model, const struct model_node *node)
 {
     if (!lost_keys_has_answered(node))
         return LOST_KEYS_UNDECIDED;
     const struct model_node *owner = lost_keys_find_last_owner(model, node);
-    if (owner == NULL || node->shard < 0 || !lost_keys_has_shrunk(model, &owner->last_seen, node) ||
-        lost_keys_was_flushed(model))
+    if (owner == NULL || node->shard < 0)
+        return LOST_KEYS_NONE;
+    bool has_rolled_back = owner == node && !lost_keys_is_same_process(&owner->last_seen, node) &&
+                           recovery_count_rolled_back(&owner->last_seen, node) > 0;
+    if (!has_rolled_back && !lost_keys_lacks_most(model, &owner->last_seen, node))
         return LOST_KEYS_NONE;
     return model->open > 0 || lost_keys_is_pending(model, &owner->last_seen, node)
                ? LOST_KEYS_UNDECIDED
@@ -313,6 +360,10 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     for (unsigned i = 0; i < known_count; i++)
         if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
+    if (!lost_keys_lacks_most(model, seen, node))
+        return lost_keys_find_rollback(model, index, seen, model->merged_wall, loss)
+                   ? LOST_KEYS_LOST
+                   : LOST_KEYS_NONE;
     struct format lost, keys, age;
     int64_t unseen = model_last_seen_age(model, owner), uptime = node->figures.uptime * 1000;
     bool restarted = owner == node || (seen->is_replica && uptime <= unseen);
@@ -320,7 +371,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
     bool may_have_loaded = seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
-                           node->figures.keys >= lost_keys_count_unexpired(model, seen, node) / 2;
+                           node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
                         : seen->expires > seen->keys / 2
                             ? ", unless they had expired or been deleted"

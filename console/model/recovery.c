@@ -52,6 +52,7 @@ struct model_last_seen recovery_last_known(const struct model_node *node)
     struct model_last_seen known = { .keys = node->figures.keys,
         .expires = node->figures.expires,
         .average_ttl = node->figures.average_ttl,
+        .expiring_hashes = node->figures.expiring_hashes,
         .offset = node->figures.offset };
     memcpy(known.replid, node->figures.replid, sizeof known.replid);
     return known;
@@ -70,30 +71,32 @@ bool recovery_may_run(const struct model *model, const struct model_node *node, 
     return false;
 }
 
-/* Keys that expire sooner than the average are allowed for by a margin. */
-int64_t recovery_count_unexpired(
-    const struct model_last_seen *seen, int64_t unseen_ms, const struct model_node *heir)
+/* The margin allows for keys that expire sooner than the average. */
+int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms)
 {
     enum { MARGIN = 4 };
-    double expires = (double)seen->expires, expired = 0;
-    if (unseen_ms > 0)
-        expired = seen->average_ttl > 0
-                      ? expires * MARGIN * (double)unseen_ms / (double)seen->average_ttl
-                      : expires;
-    if (heir != NULL)
-        expired += heir->figures.expired < 0 ? expires
-                                             : (double)heir->figures.expired +
-                                                   fmax((double)heir->figures.loaded_expired, 0);
-    return seen->keys - (int64_t)fmin(expired, expires);
+    double part = seen->average_ttl > 0
+                      ? fmin(MARGIN * fmax((double)ms, 0) / (double)seen->average_ttl, 1)
+                      : 1;
+    return seen->keys - seen->expiring_hashes - (int64_t)(part * (double)seen->expires);
 }
 
-bool recovery_lacks_most(const struct model *model, const struct model_node *lost,
-    const struct model_node *heir, int64_t keys)
+bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys)
 {
     struct model_last_seen known = recovery_last_known(lost);
     int64_t age = lost->figures_at != 0 ? model->merged_at - lost->figures_at
                                         : model_last_seen_age(model, lost);
-    return 2 * keys < recovery_count_unexpired(&known, age, heir);
+    return 2 * keys < recovery_count_unexpired(&known, age);
+}
+
+int64_t recovery_count_rolled_back(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    int64_t bytes = figures->second_offset > 0 && strcmp(figures->replid2, seen->replid) == 0
+                        ? seen->offset + 1 - figures->second_offset
+                        : 0;
+    return bytes > 0 && bytes % PING_BYTES != 0 ? bytes : 0;
 }
 
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica)
@@ -139,7 +142,7 @@ static bool recovery_may_be_overwritten(
     if (!model_node_is_lost(primary) || recovery_has_followed(primary, replica))
         return false;
     bool replaced = primary->address.port == 0 || primary->contact == MODEL_OTHER_NODE;
-    return recovery_lacks_most(model, primary, replica, replica->figures.keys) ||
+    return recovery_lacks_most(model, primary, replica->figures.keys) ||
            (replaced && replica->figures.keys <= 0 &&
                (replica->figures.link_up || !model_node_is_slotd(replica)));
 }

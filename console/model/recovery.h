@@ -71,15 +71,16 @@ struct model_last_seen recovery_last_known(const struct model_node *node);
  * seen may run what any other node does. */
 bool recovery_may_run(
     const struct model *model, const struct model_node *node, const char *program);
-/* How many of the keys that were seen can't have expired since. `heir` (NULL: none) should have
- * them now, and has counted those that expired on it. For `unseen_ms` before that, the number is
- * estimated from their average TTL. */
-int64_t recovery_count_unexpired(
-    const struct model_last_seen *seen, int64_t unseen_ms, const struct model_node *heir);
-/* Whether these keys of `heir` are fewer than half of the unexpired keys that the lost node had when
- * it was last seen. */
-bool recovery_lacks_most(const struct model *model, const struct model_node *lost,
-    const struct model_node *heir, int64_t keys);
+/* How many of the keys that were seen are unlikely to have expired `ms` later, judging by their
+ * average TTL. */
+int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms);
+/* Whether these are fewer than half of the unexpired keys that the lost node had when it was last
+ * seen. */
+bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys);
+/* How many bytes of the replication stream that was seen the node lacks, because it has loaded an
+ * older RDB file. 0: none, or not known, or they may all be PINGs. */
+int64_t recovery_count_rolled_back(
+    const struct model_last_seen *seen, const struct model_node *node);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
  * equal, unless one has skipped writes. Newer writes don't make up for missing JSON documents. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);

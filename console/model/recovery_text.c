@@ -265,7 +265,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return "is down, too, and may come back with older data";
     if (!finding_has_figures(other))
         return NULL;
-    if (recovery_lacks_most(model, node, other, other->figures.keys))
+    if (recovery_lacks_most(model, node, other->figures.keys))
         return "lacks most of the keys that it had";
     if (other->figures.uptime >= 0 &&
         other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)

@@ -40,11 +40,14 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .keys = keys,
         .expires = expires,
         .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
+        .expiring_hashes = json_integer_value(json_object_get(json, "expiring_hashes")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
         .is_replica = json_is_true(json_object_get(json, "is_replica")),
         .saving = (enum model_saving)saving };
+    if (seen.expiring_hashes < 0 || seen.expiring_hashes > keys)
+        seen.expiring_hashes = keys;
     const char *address = json_string_value(json_object_get(json, "address"));
     text_print(seen.address, sizeof seen.address, "%s", address != NULL ? address : "");
     text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
@@ -72,11 +75,12 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
                    (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
-                   "replid", figures->replid, "offset", (json_int_t)figures->offset, "slots",
+                   "expiring_hashes", (json_int_t)figures->expiring_hashes, "replid",
+                   figures->replid, "offset", (json_int_t)figures->offset, "slots",
                    (int)owner->slot_count, "first_slot", (int)lost_keys_first_slot(owner),
                    "is_replica", owner != node, "saving", (int)saving)) == 0;
 }
@@ -228,7 +232,7 @@ int64_t last_seen_count_forgotten(const struct model *model, const struct slot_s
             last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
         if (seen.slots > 0 && !seen.is_replica && seen.first_slot < SLOT_COUNT &&
             slot_set_has(slots, seen.first_slot))
-            keys += recovery_count_unexpired(&seen, client_wall_clock() - seen.wall, NULL);
+            keys += recovery_count_unexpired(&seen, client_wall_clock() - seen.wall);
     }
     json_decref(all);
     return keys;

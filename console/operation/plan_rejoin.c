@@ -236,7 +236,7 @@ static bool plan_rejoin_may_have_other_files(
     return recovery->copy != RECOVERY_FULL_COPY &&
            (recovery->disk != RECOVERY_DISK_EMPTY || recovery->copy == RECOVERY_NO_COPY) &&
            (keys <= 0 ||
-               recovery_lacks_most(rejoin->model, rejoin->model->nodes[rejoin->old], node, keys));
+               recovery_lacks_most(rejoin->model, rejoin->model->nodes[rejoin->old], keys));
 }
 
 static bool plan_rejoin_refuse_loss(const struct rejoin *rejoin, const struct recovery *recovery)

@@ -914,6 +914,11 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     set_saving(7001, "", "yes");
     expect_guard(login, "may have writes");
     expect_guard((struct guard_request){ GUARD_DISCARD, 7005, 7001 }, "may have writes");
+    struct slot_set all = model->nodes[fake_cluster_find(model, 7001)]->slots;
+    expect_guard(
+        (struct guard_request){ GUARD_MOVE, 7002, 7001, .leaving = &all }, "may have writes");
+    say(7004, "role:slave\r\nmaster_link_status:up\r\n");
+    expect_guard((struct guard_request){ GUARD_HAND_OVER, 7004, 7001 }, "may have writes");
     say(7001, "master_replid:old\r\ndb0:keys=5461,expires=0\r\n");
     expect_guard(login, NULL);
 }
@@ -1262,7 +1267,8 @@ static bool is_reported(const char *before, const char *first, const char *later
     set_saving(7001, "", "yes");
     say(7001, scratch_printf("run_id:a\r\n%s\r\n", before));
     merge_at(40000);
-    say(7001, scratch_printf("run_id:b\r\n%s\r\n", first));
+    model_build_info(model, fake_cluster_find(model, 7001),
+        bytes_of(scratch_printf("run_id:b\r\n%s\r\n", first)), 4000);
     merge_at(41000);
     say(7001, scratch_printf("run_id:b\r\n%s\r\n", later != NULL ? later : first));
     merge_at(47000);
@@ -1271,11 +1277,30 @@ static bool is_reported(const char *before, const char *first, const char *later
 
 Test(console_recovery, keys_with_an_expiry_are_lost_unless_they_have_expired)
 {
-    const char *sessions = "db0:keys=5461,expires=5461";
-    cr_expect(is_reported(sessions, "expired_keys:0", NULL));
-    cr_expect(is_reported(sessions, "expired_keys:100\r\nrdb_last_load_keys_expired:100", NULL));
-    cr_expect_not(is_reported(sessions, "expired_keys:5461", NULL));
-    cr_expect_not(is_reported(sessions, "expired_keys:0\r\nrdb_last_load_keys_expired:5461", NULL));
+    const char *brief = "db0:keys=5461,expires=5461,avg_ttl=1000",
+               *sessions = "db0:keys=5461,expires=5461,avg_ttl=86400000",
+               *old_file = "expired_keys:0\r\nrdb_last_load_keys_expired:5461";
+    cr_expect(is_reported(brief, "expired_keys:0", NULL));
+    cr_expect(is_reported(brief, "expired_keys:100\r\nrdb_last_load_keys_expired:100", NULL));
+    cr_expect_not(is_reported(brief, "expired_keys:5461", NULL));
+    cr_expect_not(is_reported(brief, old_file, NULL));
+    cr_expect(is_reported(sessions, old_file, NULL));
+    cr_expect_not(
+        is_reported(scratch_printf("uptime_in_seconds:100\r\nexpired_keys:500000\r\n%s", sessions),
+            old_file, NULL),
+        "most keys have a short TTL");
+    cr_expect_not(is_reported("db0:keys=5461,expires=0,avg_ttl=0,subexpiry=5000",
+        "expired_keys:0\r\ndb0:keys=461,expires=0", NULL));
+}
+
+Test(console_recovery, a_loss_of_few_keys_or_of_their_contents_is_reported)
+{
+    const char *streams = "master_replid:old\r\nmaster_repl_offset:5000\r\ndb0:keys=6,expires=0",
+               *loaded = "master_replid2:old\r\nsecond_repl_offset:%d\r\ndb0:keys=6,expires=0";
+    cr_expect(is_reported(streams, "", NULL));
+    cr_expect(is_reported(streams, scratch_printf(loaded, 101 + 1), NULL));
+    cr_expect_not(is_reported(streams, scratch_printf(loaded, 5001 - 14), NULL), "a PING");
+    cr_expect_not(is_reported(streams, scratch_printf(loaded, 6000), NULL));
 }
 
 Test(console_recovery, new_keys_dont_hide_a_loss_that_was_seen)
@@ -1375,6 +1400,10 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
     come_back(restarted)->last_seen.expires = ALL;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
+    come_back(restarted)->last_seen.keys = 6;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0");
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "an older RDB file") != NULL);
     for (int minutes = 10; minutes <= 1000; minutes *= 100) {
         struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
         node->last_seen.expires = ALL;
