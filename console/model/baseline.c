@@ -4,11 +4,14 @@
 #include "console/model/findings.h"
 #include <string.h>
 
+enum baseline_contact { BASELINE_SILENT, BASELINE_REPORTED, BASELINE_UP };
+
 struct baseline_node {
     struct node_id id;
     struct node_id primary; /* empty: it is one */
     char run_id[NODE_ID_LEN + 1];
-    bool responds, loading;
+    enum baseline_contact contact;
+    bool loading;
     struct model_settings settings;
 };
 
@@ -25,10 +28,13 @@ static struct node_id baseline_primary(const struct model_node *node)
     return node->replica ? node->primary : (struct node_id){ "" };
 }
 
-/* The other nodes may report a failure before the node's own poll has timed out. */
-static bool baseline_responds(const struct model_node *node)
+/* The other nodes may report a failure before the node's own poll has timed out, and still report it
+ * when the node responds again. */
+static enum baseline_contact baseline_contact(const struct model_node *node)
 {
-    return model_node_responds(node) && !model_node_is_lost(node);
+    return !model_node_responds(node) ? BASELINE_SILENT
+           : model_node_is_lost(node) ? BASELINE_REPORTED
+                                      : BASELINE_UP;
 }
 
 struct baseline *baseline_take(const struct model *model, const struct slot_set *slots)
@@ -44,7 +50,7 @@ struct baseline *baseline_take(const struct model *model, const struct slot_set 
         const struct model_node *node = model->nodes[i];
         baseline->nodes[i] = (struct baseline_node){ .id = node->id,
             .primary = baseline_primary(node),
-            .responds = baseline_responds(node),
+            .contact = baseline_contact(node),
             .loading = node->figures.loading,
             .settings = node->settings };
         memcpy(baseline->nodes[i].run_id, node->run_id, sizeof node->run_id);
@@ -58,9 +64,9 @@ static bool baseline_node_holds(
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
     struct node_id primary = baseline_primary(node);
-    if (before->responds != baseline_responds(node))
-        return error_set(
-            change, "%s %s", name.text, before->responds ? "has stopped responding" : "is back");
+    if (before->contact != baseline_contact(node))
+        return error_set(change, "%s %s", name.text,
+            before->contact > baseline_contact(node) ? "has stopped responding" : "is back");
     if (before->run_id[0] != '\0' && strcmp(before->run_id, node->run_id) != 0)
         return error_set(change, "%s has restarted", name.text);
     if (!node_id_equal(&before->primary, &primary))
