@@ -236,7 +236,8 @@ static int replace_check(struct replacement *replacement)
     struct guard_request request = { GUARD_RETIRE, model_find_id(cli->model, &replacement->old) };
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
-    if (!guard_permits(cli->model, &request, &error))
+    if (!guard_permits(cli->model, &request, &error) ||
+        !guard_check_followers(cli->model, request.node, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {
         const struct model *model = replacement->cli->model;

@@ -205,10 +205,8 @@ static void build_read_keyspace(struct bytes info, struct model_figures *figures
             figures->databases[figures->database_count] = database;
         figures->database_count++;
     }
-    double expires = (double)figures->expires, ttl = expires > 0 ? ttl_sum / expires : 0;
-    if (figures->expired > 0 && figures->uptime > 0) /* Little's law */
-        ttl = fmin(ttl, 1000 * expires * (double)figures->uptime / (double)figures->expired);
-    figures->average_ttl = (int64_t)fmin(fmax(ttl, 0), 1e15);
+    figures->average_ttl =
+        figures->expires > 0 ? (int64_t)fmin(ttl_sum / (double)figures->expires, 1e15) : 0;
 }
 
 /* Looks for a line like "module:name=ReJSON,ver=80000". */

@@ -309,10 +309,17 @@ static void findings_find_incomplete(
                 "%s", recovery_skipped_advice);
             continue;
         }
-        struct finding *finding = finding_add(findings, row, model, i,
-            "replica %s is missing %s of the %s of its primary %s: if it takes over, they are lost",
-            finding_node_name(model, i).text, format_count(&missing, count),
-            format_keys(&all, its->keys), finding_node_name(model, primary).text);
+        struct finding *finding =
+            model_misplaced_keys(model, node) > 0
+                ? finding_add(findings, row, model, i,
+                      "replica %s has applied the writes of at least %s to the wrong database: if "
+                      "it takes over, they are lost",
+                      finding_node_name(model, i).text, format_keys(&missing, count))
+                : finding_add(findings, row, model, i,
+                      "replica %s is missing %s of the %s of its primary %s: if it takes over, "
+                      "they are lost",
+                      finding_node_name(model, i).text, format_count(&missing, count),
+                      format_keys(&all, its->keys), finding_node_name(model, primary).text);
         if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else

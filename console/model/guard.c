@@ -212,8 +212,7 @@ static bool guard_fail_sync(const struct model *model, int replica, struct error
         finding_node_name(model, guard_primary_of(model, replica)).text);
 }
 
-/* For a change that makes the replicas of this primary follow another node. */
-static bool guard_check_followers(const struct model *model, int primary, struct error *error)
+bool guard_check_followers(const struct model *model, int primary, struct error *error)
 {
     int keeper = model_find_replica(model, primary, recovery_may_have_more);
     return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
@@ -541,6 +540,11 @@ static bool guard_check_hand_over(
         return error_set(error,
             "%s can't save its data, so as a primary it could refuse writes, or lose its keys in a "
             "restart. Fix that first; slotctl check shows how",
+            name.text);
+    if (model_misplaced_keys(model, node) > 0)
+        return error_set(error,
+            "%s has applied writes to the wrong database, so they would be lost: run slotctl fix "
+            "replica-incomplete first",
             name.text);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||

@@ -49,5 +49,8 @@ bool guard_can_move_strays(const struct model *model, int primary);
 /* Whether the RDB file that a primary has loaded has all writes of the replica, and later ones, and
  * the primary still has most of its keys. */
 bool guard_is_ahead(const struct model_node *node, const struct model_node *replica);
+/* Whether the replicas of this primary can follow another node without losing writes that the
+ * primary lacks. guard_permits includes this. */
+bool guard_check_followers(const struct model *model, int primary, struct error *error);
 
 #endif

@@ -20,8 +20,11 @@ struct model_shard_keys {
     struct node_id primary;      /* the same */
     struct model_last_seen seen; /* its keys and offset, as last reported */
     int64_t seen_at;             /* client_now() */
+    int64_t expiring_hashes;
+    double expiry_rate; /* keys per ms, since its start */
     unsigned slots;
     struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
+    int64_t missed;            /* how many it was missing at the last poll */
     /* The last new process that had less data, and the loss as it first appeared: clients may add
      * other keys later. */
     char lacking_run_id[41];
@@ -77,15 +80,26 @@ static bool lost_keys_has_followed(
            primary->figures.offset > had->seen.offset;
 }
 
-/* The most of the keys that were seen that can have expired on a new process. Its counters include
- * other keys, such as those of an older file. */
+/* How many of the keys that were seen a new process has counted as expired, at most. Its counters
+ * may include other keys, such as those of an older file. */
 static int64_t lost_keys_count_expired(
     const struct model_last_seen *seen, const struct model_figures *figures)
 {
     double counted = figures->expired < 0
                          ? HUGE_VAL
                          : (double)figures->expired + fmax((double)figures->loaded_expired, 0);
-    return (int64_t)fmin(counted, (double)seen->expires) + seen->expiring_hashes;
+    return (int64_t)fmin(counted, (double)seen->expires);
+}
+
+/* How many of those are plausible. With a mix of TTLs, the average says little about the short ones,
+ * but the rate at which keys have been expiring does. */
+static int64_t lost_keys_count_plausible(
+    const struct model_shard_keys *had, const struct model_node *primary)
+{
+    int64_t ms = primary->figures_at - had->seen_at;
+    double estimate = fmax((double)(had->seen.keys - recovery_count_unexpired(&had->seen, ms)),
+        2 * had->expiry_rate * (double)ms);
+    return (int64_t)fmin(estimate, (double)had->seen.expires);
 }
 
 /* Compares a new primary process with the previous one. If it started empty, all its keys are new. */
@@ -97,16 +111,18 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     bool restarted = node_id_equal(&had->primary, &primary->id);
     bool is_refilled = restarted && recovery_started_empty(primary);
     int64_t kept = is_refilled ? 0 : primary->figures.keys;
+    if (node_id_equal(&had->incomplete, &primary->id) && had->missed > 0 &&
+        kept > seen->keys - had->missed)
+        kept = seen->keys > had->missed ? seen->keys - had->missed : 0;
     int64_t few = kept == 0 ? 0 : seen->keys / FEW_OF > FEW ? seen->keys / FEW_OF : FEW;
     int64_t expired = is_refilled && primary->figures.loaded_expired <= 0
                           ? 0
-                          : lost_keys_count_expired(seen, &primary->figures);
+                          : lost_keys_count_expired(seen, &primary->figures) + had->expiring_hashes;
     bool certain =
         seen->keys - expired - kept > few && (seen->keys > FEW || recovery_saves_nothing(primary));
     if (lost_keys_has_followed(had, primary))
         return false;
-    if (!certain &&
-        recovery_count_unexpired(seen, primary->figures_at - had->seen_at) - kept <= few)
+    if (!certain && seen->keys - lost_keys_count_plausible(had, primary) - kept <= few)
         return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, loss);
     struct format lost, all;
     *loss = lost_keys_event(wall, certain);
@@ -141,13 +157,23 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             model_log_copy(&model->log, &had->loss);
         }
         struct node_id incomplete = same ? had->incomplete : (struct node_id){ "" };
-        for (unsigned m = 0; m < shard->member_count; m++)
-            if (model_missing_keys(model, model->nodes[shard->members[m]]) > FEW)
-                incomplete = model->nodes[shard->members[m]]->id;
+        int64_t missed = 0;
+        for (unsigned m = 0; m < shard->member_count; m++) {
+            const struct model_node *member = model->nodes[shard->members[m]];
+            if (model_missing_keys(model, member) > FEW) {
+                incomplete = member->id;
+                missed = model_missing_keys(model, member);
+            }
+        }
+        const struct model_figures *figures = &primary->figures;
         *had = (struct model_shard_keys){ .primary = primary->id,
             .incomplete = incomplete,
             .seen = recovery_last_known(primary),
+            .missed = missed,
             .seen_at = primary->figures_at,
+            .expiring_hashes = figures->expiring_hashes,
+            .expiry_rate =
+                figures->uptime > 0 ? (double)figures->expired / (double)figures->uptime / 1000 : 0,
             .slots = shard->slot_count };
         memcpy(had->run_id, primary->run_id, sizeof had->run_id);
     }
@@ -373,9 +399,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     bool may_have_loaded = seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
-                        : seen->expires > seen->keys / 2
-                            ? ", unless they had expired or been deleted"
-                            : ", unless clients had deleted them";
+                                        : ", unless they had expired or been deleted";
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,

@@ -148,15 +148,18 @@ static const struct model_node *model_primary_to_compare(
                : NULL;
 }
 
-/* See model_node_may_misplace_keys. A write to an existing key only adds a key to database 0. */
-static int64_t model_misplaced_keys(
-    const struct model_node *primary, const struct model_node *replica)
+/* A misplaced write to an existing key adds a key to database 0, and a misplaced deletion leaves one
+ * in its own database. */
+int64_t model_misplaced_keys(const struct model *model, const struct model_node *replica)
 {
-    const struct model_figures *its = &primary->figures, *own = &replica->figures;
-    if (!model_node_may_misplace_keys(replica) || !model_node_has_databases(primary))
+    const struct model_node *primary = model_primary_to_compare(model, replica);
+    if (primary == NULL || !model_node_may_misplace_keys(replica) ||
+        (!model_node_has_databases(primary) && !model_node_has_databases(replica)))
         return 0;
-    int64_t count =
-        own->first_database_keys - its->first_database_keys - model_keys_in_doubt(its, own);
+    const struct model_figures *its = &primary->figures, *own = &replica->figures;
+    int64_t first = own->first_database_keys - its->first_database_keys,
+            others = own->keys - its->keys - first;
+    int64_t count = (first > others ? first : others) - model_keys_in_doubt(its, own);
     return count > 0 ? count : 0;
 }
 
@@ -167,7 +170,7 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
     if (primary == NULL || (replica->figures.evicted > 0 && !model_node_ignores_maxmemory(replica)))
         return 0;
     int64_t missing = model_missing_between(&primary->figures, &replica->figures);
-    return missing > 0 ? missing : model_misplaced_keys(primary, replica);
+    return missing > 0 ? missing : model_misplaced_keys(model, replica);
 }
 
 /* A primary that has restarted has another replication ID. */
@@ -175,7 +178,7 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
     return primary != NULL && strcmp(primary->figures.replid, replica->figures.replid) == 0 &&
-                   model_misplaced_keys(primary, replica) == 0
+                   model_misplaced_keys(model, replica) == 0
                ? model_missing_between(&replica->figures, &primary->figures)
                : 0;
 }

@@ -164,6 +164,9 @@ int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
 /* An upper bound on the keys created or deleted between these two answers of one shard. */
 int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b);
+/* In how many keys a replica with model_node_may_misplace_keys shows that. These count as missing,
+ * and not as a surplus. */
+int64_t model_misplaced_keys(const struct model *model, const struct model_node *replica);
 /* How many more keys this replica has than its primary, which has not deleted them in the stream.
  * 0: none, or not known. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);

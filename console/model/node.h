@@ -77,10 +77,8 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 
 /* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
-    int64_t keys, expires; /* of all databases */
-    /* In ms, how long the keys with an expiry have left on average. It is less than avg_ttl if keys
-     * have expired faster than that suggests, as with a mix of short and long TTLs. 0: not known. */
-    int64_t average_ttl;
+    int64_t keys, expires;   /* of all databases */
+    int64_t average_ttl;     /* ms, of the keys with an expiry; 0: not known */
     int64_t expiring_hashes; /* with fields that expire, and that take the key with them */
     int64_t expired;         /* keys, since its start */
     int64_t loaded_expired;  /* keys of the last RDB file that it has read */
@@ -189,8 +187,8 @@ struct model_last_seen {
     char address[ADDRESS_TEXT_MAX]; /* empty: not known */
     char run_id[41];
     char version[MODEL_VERSION_MAX];
-    int64_t keys, expires, average_ttl, expiring_hashes; /* as in model_figures */
-    char replid[41];
+    int64_t keys, expires, average_ttl, unsaved_changes; /* as in model_figures */
+    char replid[41], replid2[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     bool is_replica;            /* the slots are those of its primary, which was down */

@@ -52,9 +52,10 @@ struct model_last_seen recovery_last_known(const struct model_node *node)
     struct model_last_seen known = { .keys = node->figures.keys,
         .expires = node->figures.expires,
         .average_ttl = node->figures.average_ttl,
-        .expiring_hashes = node->figures.expiring_hashes,
+        .unsaved_changes = node->figures.unsaved_changes,
         .offset = node->figures.offset };
     memcpy(known.replid, node->figures.replid, sizeof known.replid);
+    memcpy(known.replid2, node->figures.replid2, sizeof known.replid2);
     return known;
 }
 
@@ -78,7 +79,7 @@ int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms)
     double part = seen->average_ttl > 0
                       ? fmin(MARGIN * fmax((double)ms, 0) / (double)seen->average_ttl, 1)
                       : 1;
-    return seen->keys - seen->expiring_hashes - (int64_t)(part * (double)seen->expires);
+    return seen->keys - (int64_t)(part * (double)seen->expires);
 }
 
 bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys)
@@ -89,14 +90,19 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
     return 2 * keys < recovery_count_unexpired(&known, age);
 }
 
+/* A file has the previous replication ID of the process that was seen if that process never saved.
+ * PINGs and expiries are no unsaved changes, but a save may have been in progress. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
+    enum { PINGS_MAX = 100 }; /* during a save */
     const struct model_figures *figures = &node->figures;
-    int64_t bytes = figures->second_offset > 0 && strcmp(figures->replid2, seen->replid) == 0
-                        ? seen->offset + 1 - figures->second_offset
-                        : 0;
-    return bytes > 0 && bytes % PING_BYTES != 0 ? bytes : 0;
+    if (figures->second_offset <= 0 || seen->unsaved_changes <= 0 ||
+        (strcmp(figures->replid2, seen->replid) != 0 &&
+            strcmp(figures->replid2, seen->replid2) != 0))
+        return 0;
+    int64_t bytes = seen->offset + 1 - figures->second_offset;
+    return bytes > 0 && (bytes % PING_BYTES != 0 || bytes / PING_BYTES > PINGS_MAX) ? bytes : 0;
 }
 
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica)

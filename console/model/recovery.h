@@ -78,7 +78,7 @@ int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms)
  * seen. */
 bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys);
 /* How many bytes of the replication stream that was seen the node lacks, because it has loaded an
- * older RDB file. 0: none, or not known, or they may all be PINGs. */
+ * older RDB file. 0: none, or not known, or they may contain no write. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are

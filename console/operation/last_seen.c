@@ -40,14 +40,14 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .keys = keys,
         .expires = expires,
         .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
-        .expiring_hashes = json_integer_value(json_object_get(json, "expiring_hashes")),
+        .unsaved_changes = json_integer_value(json_object_get(json, "unsaved_changes")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
         .is_replica = json_is_true(json_object_get(json, "is_replica")),
         .saving = (enum model_saving)saving };
-    if (seen.expiring_hashes < 0 || seen.expiring_hashes > keys)
-        seen.expiring_hashes = keys;
+    const char *replid2 = json_string_value(json_object_get(json, "replid2"));
+    text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
     const char *address = json_string_value(json_object_get(json, "address"));
     text_print(seen.address, sizeof seen.address, "%s", address != NULL ? address : "");
     text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
@@ -70,19 +70,21 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         figures->average_ttl / 2 <= seen->average_ttl &&
         seen->average_ttl / 2 <= figures->average_ttl &&
+        (seen->unsaved_changes > 0) == (figures->unsaved_changes > 0) &&
         model->merged_wall - seen->wall < REFRESH_MS)
         return false;
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
                    (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
-                   "expiring_hashes", (json_int_t)figures->expiring_hashes, "replid",
-                   figures->replid, "offset", (json_int_t)figures->offset, "slots",
-                   (int)owner->slot_count, "first_slot", (int)lost_keys_first_slot(owner),
-                   "is_replica", owner != node, "saving", (int)saving)) == 0;
+                   "unsaved_changes", (json_int_t)figures->unsaved_changes, "replid2",
+                   figures->replid2, "replid", figures->replid, "offset",
+                   (json_int_t)figures->offset, "slots", (int)owner->slot_count, "first_slot",
+                   (int)lost_keys_first_slot(owner), "is_replica", owner != node, "saving",
+                   (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -99,8 +101,9 @@ static bool last_seen_keep_lost_node(
         return false;
     int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
     return json_object_update_new(json_object_get(json_object_get(all, node->id.text), "seen"),
-               json_pack("{s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "keys",
-                   (json_int_t)figures->keys, "expires", (json_int_t)figures->expires, "offset",
+               json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
+                   (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,
+                   "expires", (json_int_t)figures->expires, "offset",
                    (json_int_t)figures->offset)) == 0;
 }
 

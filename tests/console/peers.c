@@ -386,6 +386,13 @@ static void all_databases_are_counted_repaired_and_shown(void)
 
 TEST_WITH_VALKEY(all_databases_are_counted_repaired_and_shown)
 
+static void save_and_restart(struct node *node)
+{
+    node_try(node, "SHUTDOWN SAVE");
+    node_wait_exit(node, 20000);
+    node_restart(node);
+}
+
 /* The write to an existing key gives the replica an additional key in database 0. */
 Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_lost, LONG_TEST)
 {
@@ -396,9 +403,7 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     node_expect(primary, "OK", "SELECT 3");
     node_expect(primary, "OK", "SET key old");
     wait_until(20000, node_in_sync(replica, primary));
-    node_try(replica, "SHUTDOWN SAVE");
-    node_wait_exit(replica, 20000);
-    node_restart(replica);
+    save_and_restart(replica);
     node_expect(primary, "OK", "SET key new");
     wait_until(20000, node_in_sync(replica, primary));
     if (node_integer(replica, "DBSIZE") == 0)
@@ -406,6 +411,13 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
     expect_done("-p %d --yes fix replica-incomplete", port);
     node_expect(replica, "0", "DBSIZE");
+    node_expect(primary, "OK", "SET other value");
+    wait_until(20000, node_in_sync(replica, primary));
+    save_and_restart(replica);
+    node_expect(primary, "1", "DEL other");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    expect_done("-p %d --yes fix replica-incomplete", port);
     expect_done("-p %d --yes rolling --at %d true", port, node_port(replica));
     cr_expect(slotctl_printed("to the wrong database"), "%s", slotctl_output);
 }

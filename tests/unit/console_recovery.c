@@ -1289,18 +1289,27 @@ Test(console_recovery, keys_with_an_expiry_are_lost_unless_they_have_expired)
         is_reported(scratch_printf("uptime_in_seconds:100\r\nexpired_keys:500000\r\n%s", sessions),
             old_file, NULL),
         "most keys have a short TTL");
-    cr_expect_not(is_reported("db0:keys=5461,expires=0,avg_ttl=0,subexpiry=5000",
-        "expired_keys:0\r\ndb0:keys=461,expires=0", NULL));
+    cr_expect(
+        is_reported("db0:keys=5461,expires=0,avg_ttl=0,subexpiry=5461", "expired_keys:0", NULL));
+    cr_expect_eq(fake_cluster_finding(model, "keys-lost")->severity, FINDING_WARNING);
 }
 
 Test(console_recovery, a_loss_of_few_keys_or_of_their_contents_is_reported)
 {
-    const char *streams = "master_replid:old\r\nmaster_repl_offset:5000\r\ndb0:keys=6,expires=0",
+    const char *streams = "master_replid:old\r\nmaster_replid2:older\r\nmaster_repl_offset:5000\r\n"
+                          "rdb_changes_since_last_save:9\r\ndb0:keys=6,expires=0",
                *loaded = "master_replid2:old\r\nsecond_repl_offset:%d\r\ndb0:keys=6,expires=0";
     cr_expect(is_reported(streams, "", NULL));
     cr_expect(is_reported(streams, scratch_printf(loaded, 101 + 1), NULL));
     cr_expect_not(is_reported(streams, scratch_printf(loaded, 5001 - 14), NULL), "a PING");
+    cr_expect(is_reported(streams, scratch_printf(loaded, 5001 - 200 * 14), NULL));
     cr_expect_not(is_reported(streams, scratch_printf(loaded, 6000), NULL));
+    cr_expect(is_reported(
+        streams, "master_replid2:older\r\nsecond_repl_offset:102\r\ndb0:keys=6,expires=0", NULL));
+    cr_expect_not(is_reported("master_replid:old\r\nmaster_repl_offset:5000\r\nrdb_changes_since_"
+                              "last_save:0\r\ndb0:keys=6,expires=0",
+                      scratch_printf(loaded, 102), NULL),
+        "keys have expired");
 }
 
 Test(console_recovery, new_keys_dont_hide_a_loss_that_was_seen)
@@ -1402,7 +1411,8 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
     come_back(restarted)->last_seen.keys = 6;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
-    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
+        ->last_seen.unsaved_changes = 1;
     cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "an older RDB file") != NULL);
     for (int minutes = 10; minutes <= 1000; minutes *= 100) {
         struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
