@@ -7,6 +7,7 @@
  * takes much more memory than the user has asked for. */
 #include "server/journal/blocks.h"
 #include "common/memory.h"
+#include <malloc.h>
 #include <stdlib.h>
 
 static const size_t STANDARD_CAPACITY = BLOCK_SIZE - sizeof(struct block);
@@ -18,6 +19,13 @@ static size_t blocks_capacity(const struct journal *journal)
     if (size >= BLOCK_SIZE)
         return STANDARD_CAPACITY;
     return (size > BLOCK_SIZE_MIN ? size : BLOCK_SIZE_MIN) - sizeof(struct block);
+}
+
+/* Includes what the allocator has added to a block of an unusual size, which would otherwise count
+ * as data and cause evictions. */
+static size_t blocks_size(struct block *block)
+{
+    return block->capacity == STANDARD_CAPACITY ? BLOCK_SIZE : malloc_usable_size(block);
 }
 
 struct block *blocks_new(size_t capacity)
@@ -53,7 +61,7 @@ void blocks_link(struct journal *journal, struct block *block)
     else
         atomic_store_explicit(&last->next, block, memory_order_release);
     chain->last = block;
-    journal->memory += sizeof *block + block->capacity;
+    journal->memory += blocks_size(block);
 }
 
 static struct block *blocks_take_spare(struct journal *journal)
@@ -108,7 +116,7 @@ static void blocks_retire(struct journal *journal, struct block *block, struct b
         journal->spare_count++;
         return;
     }
-    journal->memory -= sizeof *block + block->capacity;
+    journal->memory -= blocks_size(block);
     block->previous = *list;
     *list = block;
 }
@@ -150,7 +158,7 @@ struct block *blocks_take_chain(struct journal *journal, struct chain *chain)
     struct block *block = chain->first;
     while (block != NULL) {
         struct block *next = atomic_load_explicit(&block->next, memory_order_relaxed);
-        journal->memory -= sizeof *block + block->capacity;
+        journal->memory -= blocks_size(block);
         block->previous = list;
         list = block;
         block = next;

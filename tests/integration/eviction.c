@@ -301,6 +301,24 @@ Test(eviction, replicas_evict_only_what_their_primary_evicts)
     cr_expect(node_same_data(primary, replica));
 }
 
+/* The allocator rounds these values up by a sixth. */
+Test(eviction, writes_that_a_stalled_replica_has_not_read_evict_nothing, CASE_TEST)
+{
+    struct node *primary = node_start("repl-backlog-size 1mb\nmaxmemory-policy allkeys-lru\n");
+    struct node *replica = node_start("");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "SET cold value");
+    node_expect(primary, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(primary, "used_memory") + 5000000);
+    node_pause(replica);
+    const char *value = scratch_printf("%070000d", 0);
+    for (int i = 0; i < 1000; i++)
+        node_expect(primary, "OK", "SET hot %s", value);
+    cr_expect_eq(node_info_number(primary, "evicted_keys"), 0);
+    node_resume(replica);
+}
+
 /* Saves a key with this idle time or frequency on one node, and loads it on the other. */
 static void check_saved_usage(struct node *from, struct node *to, const char *policy,
     const char *option, int64_t value, const char *question)
