@@ -291,19 +291,29 @@ static void shutdown_save_ended(void *number, const struct error *error)
 }
 
 /* With `appendonly yes` the next start reads the append-only file alone. So the file must have the
- * data, which it lacks after CONFIG SET appendonly yes, or after a full sync, until its first
- * rewrite has ended. */
+ * data, which it lacks after CONFIG SET appendonly yes, a full sync or a long disk failure, until its first
+ * rewrite has succeeded. */
 static bool shutdown_is_aof_incomplete(void)
 {
     const struct aof *aof = persistence_aof();
-    return config_is(CONFIG_APPENDONLY) && aof_is_on(aof) && aof_synced_offset(aof) < 0 &&
-           !aof_lacks_data(aof);
+    return config_is(CONFIG_APPENDONLY) && aof_is_on(aof) && aof_synced_offset(aof) < 0;
 }
 
 static bool shutdown_check_aof(const struct shutdown *now)
 {
     return !shutdown_is_aof_incomplete() ||
-           shutdown_goes_on_after(now, "Writing initial AOF, can't exit");
+           shutdown_goes_on_after(now,
+               aof_lacks_data(persistence_aof())
+                   ? "The append-only file lacks the latest writes, because its rewrite has failed"
+                   : "Writing initial AOF, can't exit");
+}
+
+/* The disk may have room again, and the next regular attempt may be minutes away. */
+static void shutdown_retry_rewrite(void)
+{
+    bool scheduled;
+    if (aof_lacks_data(persistence_aof()))
+        persistence_rewrite_aof(&scheduled, NULL);
 }
 
 static void shutdown_save(const struct shutdown *now)
@@ -340,9 +350,12 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
         shutdown_state.flags = shutdown_state.later_flags;
     struct shutdown now = shutdown_state;
     pthread_mutex_unlock(&shutdown_mutex);
+    bool is_new = !now.deadline;
     if (!now.asked || now.decided || now.save == SAVE_RUNS ||
         (!now.may_leave && !shutdown_leave_slots(&now)) || (!now.deadline && !shutdown_pause(&now)))
         return;
+    if (is_new)
+        shutdown_retry_rewrite();
     bool in_time = !(now.flags & SHUTDOWN_NOW) && executor->now < now.deadline;
     if (in_time && shutdown_is_aof_incomplete())
         return;

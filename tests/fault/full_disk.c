@@ -201,6 +201,25 @@ Test(full_disk, replica_keeps_little_in_memory, VARIANT_TEST)
     node_expect(replica, "last", "GET k");
 }
 
+Test(full_disk, shutdown_needs_an_append_only_file_with_the_data, CASE_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server exits without the data");
+    const char *disk = small_disk_mount(2048);
+    struct node *node = node_start("dir %s\nshutdown-timeout 1\nrdbcompression no\n", disk);
+    node_expect(node, "3000001", "SETRANGE k 3000000 x");
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    wait_until(20000, node_info_is(node, "aof_last_bgrewrite_status", "err"));
+    node_expect(node, "-ERR Errors trying to SHUTDOWN*", "SHUTDOWN");
+    small_disk_resize(disk, 10000);
+    node_expect(node, "OK", "CONFIG SET shutdown-timeout 30");
+    node_try(node, "SHUTDOWN");
+    cr_assert_eq(node_wait_exit(node, 40000), 0);
+    node_add_config(node, "appendonly yes\n");
+    node_restart(node);
+    node_expect(node, "3000001", "STRLEN k");
+}
+
 Test(full_disk, a_cluster_node_starts_without_room_for_a_new_nodes_conf, CASE_TEST)
 {
     const char *disk = small_disk_mount(1000);
