@@ -28,8 +28,8 @@
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
  *
- * Function libraries count as data if the primary has fewer of them. For their sake alone, only a
- * primary without keys is replaced.
+ * Function libraries are saved like keys. For their sake alone, a primary is replaced only if it has
+ * fewer of them, and no keys.
  *
  * A primary that refuses INFO is only replaced if it is slotd and its snapshot is empty: see
  * lost_data_may_have_started_empty. A lower key count proves nothing, because keys expire.
@@ -330,7 +330,8 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
         processes->lacking[0] = '\0';
         /* The files may be a backup from before a FLUSHALL that the primary has executed. */
         bool may_be_backup = !processes->followed[0] && lost_data_is_clearly_less(answer.keys);
-        return has_data && (may_be_backup || !lost_data_is_contained(info, question))
+        return (has_keys || libraries_count() > 0) &&
+                       (may_be_backup || !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
                    : LOST_DATA_NONE;
     }

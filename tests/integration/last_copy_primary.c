@@ -67,6 +67,21 @@ Test(last_copy_primary, primary_without_slots_or_imports_is_not_replaced, CASE_T
     cr_expect(node_has_role(primary, "master"));
 }
 
+Test(last_copy_primary, newer_code_of_a_library_is_saved, CASE_TEST)
+{
+    static const char library[] =
+        "#!lua name=lib\nredis.register_function('f', function() return %d end)";
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
+                *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    node_expect(primary, "lib", "FUNCTION LOAD %s", scratch_printf(library, 1));
+    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "lib", "FUNCTION LOAD REPLACE %s", scratch_printf(library, 2));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "dump.rdb.replaced-"));
+}
+
 /* The two have the same shard ID, but not the same data. */
 Test(last_copy_primary, empty_primary_that_rejoins_its_former_shard_has_no_data, CASE_TEST)
 {
