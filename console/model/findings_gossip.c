@@ -22,12 +22,18 @@ static bool findings_is_open_slot(const struct finding *finding)
     return strcmp(finding->row->name, "slots-open") == 0;
 }
 
+/* An open slot can, if its node has missed a failover. But it may itself be an effect. */
+static bool findings_may_stop_cluster(const struct finding *finding)
+{
+    return !findings_is_open_slot(finding) || finding->cause == NULL;
+}
+
 /* The cause of the errors on a node whose cluster_state is fail: slots that no node serves. */
 static const struct finding *findings_slot_problem(const struct findings *findings)
 {
     for (size_t i = 0; i < findings->total; i++)
         if (findings->items[i]->slots != NULL && findings->items[i]->severity == FINDING_PROBLEM &&
-            !findings_is_open_slot(findings->items[i]))
+            findings_may_stop_cluster(findings->items[i]))
             return findings->items[i];
     return NULL;
 }
