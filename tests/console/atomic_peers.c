@@ -165,7 +165,15 @@ static struct cluster *move_between_peers(const char *peer)
     /* Redis would delete this key, and Valkey would crash. */
     leave_key(target, source, "{n}stray", "value"); /* slot 3432 */
     node_expect(source, "OK", "SET {n}own value");
-    expect_migrate(cluster, source, target, "3432", "has keys in slots that it doesn't own");
+    if (strcmp(peer, "redis-8.6") == 0) { /* it doesn't tell in which slot the key is */
+        cr_expect(reshard(source, target, "3432") == 1 && slotctl_printed("has hidden keys"), "%s",
+            slotctl_output);
+        cr_assert_eq(
+            slotctl("-p %d fix --yes --merge 3432", node_port(source)), 0, "%s", slotctl_output);
+        cr_assert_eq(reshard(source, target, "3432"), 0, "%s", slotctl_output);
+    } else {
+        expect_migrate(cluster, source, target, "3432", "has keys in slots that it doesn't own");
+    }
     node_expect(target, "value", "GET {n}stray");
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
     return cluster;

@@ -566,6 +566,7 @@ static void finds_silent_nodes(void)
         scratch_printf("%0*d", 3 << 20, 0));
     expect_found(port, "replica-behind", "warning",
         scratch_printf("replica %s is 3.0 MB", node_port_text(replica)));
+    node_expect(primary, "OK", "FLUSHALL"); /* the restarts below would lose the key */
     node_resume(replica);
     expect_clean(port);
 
