@@ -128,7 +128,7 @@ Test(lost_data, function_libraries_are_data_but_do_not_outweigh_keys)
     cr_assert(function_load_library(
         BYTES("#!lua name=l\nredis.register_function('f', function() end)"), NULL));
     cr_expect_eq(judge("number_of_libraries:0"), LOST_DATA_SOME);
-    cr_expect_eq(judge("number_of_libraries:1"), LOST_DATA_NONE);
+    cr_expect_eq(judge("number_of_libraries:1"), LOST_DATA_LATE); /* its code may be older */
     cr_expect_eq(judge("db0:keys=1"), LOST_DATA_LATE);
     cr_expect_eq(judge("master_replid:" STREAM "\r\nmaster_repl_offset:5042"), LOST_DATA_NONE);
     data_set_empty();
