@@ -256,13 +256,16 @@ static bool lost_keys_is_same_process(
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
- * and has not been a replica since, all its keys are new. */
+ * and has not been a replica since, all its keys are new. A node from outside the shard may have received them in a move. */
 static int64_t lost_keys_count_left(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    bool is_refilled = (seen == &node->last_seen || seen->is_replica) &&
-                       !lost_keys_is_same_process(seen, node) && recovery_started_empty(node) &&
-                       node->figures.second_offset <= 0;
+    bool was_in_shard =
+        seen == &node->last_seen || seen->is_replica ||
+        (seen->replid[0] != '\0' && strcmp(seen->replid, node->last_seen.replid) == 0 &&
+            strcmp(node->run_id, node->last_seen.run_id) != 0);
+    bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
+                       recovery_started_empty(node) && node->figures.second_offset <= 0;
     return is_refilled ? 0 : node->figures.keys;
 }
 
@@ -301,14 +304,15 @@ static bool lost_keys_has_received(
            2 * node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen);
 }
 
-/* Whether clients have deleted most keys of some shard, which means that they flushed the
- * cluster. */
+/* Whether clients have deleted nearly all keys of some shard, which means that they flushed the
+ * cluster. Half of them may also go through expiry, or in normal use. */
 static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i],
                                 *owner = lost_keys_find_last_owner(model, node);
         if (owner != NULL && lost_keys_has_shrunk(model, &owner->last_seen, node, FEW) &&
+            10 * node->figures.keys < lost_keys_count_unexpired(model, &owner->last_seen) &&
             lost_keys_has_received(model, &owner->last_seen, node))
             return true;
     }
