@@ -31,7 +31,7 @@ static bool guard_check_hidden(const struct model *model, int index, struct erro
     return node->replica || node->hidden_keys == 0 ||
            error_set(error,
                "%s has %s in slots that it doesn't own, and may have the only copy: run slotctl "
-               "fix keys-hidden slots-open first",
+               "check, and merge or discard them first",
                finding_node_name(model, index).text, format_keys(&keys, node->hidden_keys));
 }
 

@@ -222,7 +222,7 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     plan_fix();
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
-    expect_plan_refused(plan_drain(10923, true), &error, "fix keys-hidden");
+    expect_plan_refused(plan_drain(10923, true), &error, "merge or discard");
     model->nodes[node_at(7003)]->hidden_keys = 0;
     model->nodes[node_at(7003)]->hidden_keys_unknown = true;
     expect_plan_refused(plan_drain(10923, true), &error, "CLUSTER SLOT-STATS");
