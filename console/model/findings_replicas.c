@@ -344,7 +344,11 @@ static void findings_find_surplus(
                 "run SAVE on the replica and copy its RDB file, because a full sync "
                 "deletes these keys. If keys are missing, slotctl restore FILE --missing restores "
                 "them; if the primary can't store them, fail over to the "
-                "replica. If you don't need them, stop the replica and replace it");
+                "replica. If you don't need them, stop the replica and replace it%s",
+                model_node_may_misplace_keys(model->nodes[i])
+                    ? ". With several databases, they may also be keys that clients have deleted "
+                      "since the replica was restarted"
+                    : "");
         else
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync deletes such "

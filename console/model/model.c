@@ -148,19 +148,35 @@ static const struct model_node *model_primary_to_compare(
                : NULL;
 }
 
-/* A misplaced write to an existing key adds a key to database 0, and a misplaced deletion leaves one
- * in its own database. */
+/* How many more keys `a` certainly has than `b` outside database 0. Either may have misplaced them:
+ * `b` the writes that created them, or `a` those that deleted them. */
+static int64_t model_count_more_in_other_databases(
+    const struct model_node *a, const struct model_node *b)
+{
+    const struct model_figures *own = &a->figures, *its = &b->figures;
+    int64_t count = own->keys - own->first_database_keys - (its->keys - its->first_database_keys) -
+                    model_keys_in_doubt(own, its);
+    return (model_node_may_misplace_keys(a) || model_node_may_misplace_keys(b)) && count > 0 ? count
+                                                                                             : 0;
+}
+
+/* A misplaced write adds a key to database 0, whether or not the key existed in its own. */
+static int64_t model_misplaced_between(
+    const struct model_node *other, const struct model_node *node)
+{
+    const struct model_figures *its = &other->figures, *own = &node->figures;
+    if (!model_node_may_misplace_keys(node) || !model_node_has_databases(other) ||
+        model_count_more_in_other_databases(node, other) > 0)
+        return 0;
+    int64_t count =
+        own->first_database_keys - its->first_database_keys - model_keys_in_doubt(its, own);
+    return count > 0 ? count : 0;
+}
+
 int64_t model_misplaced_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    if (primary == NULL || !model_node_may_misplace_keys(replica) ||
-        (!model_node_has_databases(primary) && !model_node_has_databases(replica)))
-        return 0;
-    const struct model_figures *its = &primary->figures, *own = &replica->figures;
-    int64_t first = own->first_database_keys - its->first_database_keys,
-            others = own->keys - its->keys - first;
-    int64_t count = (first > others ? first : others) - model_keys_in_doubt(its, own);
-    return count > 0 ? count : 0;
+    return primary != NULL ? model_misplaced_between(primary, replica) : 0;
 }
 
 /* A replica may be allowed to evict keys by itself. */
@@ -177,10 +193,11 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return primary != NULL && strcmp(primary->figures.replid, replica->figures.replid) == 0 &&
-                   model_misplaced_keys(model, replica) == 0
-               ? model_missing_between(&replica->figures, &primary->figures)
-               : 0;
+    if (primary == NULL || strcmp(primary->figures.replid, replica->figures.replid) != 0 ||
+        model_misplaced_between(primary, replica) > 0)
+        return 0;
+    int64_t surplus = model_missing_between(&replica->figures, &primary->figures);
+    return surplus > 0 ? surplus : model_count_more_in_other_databases(replica, primary);
 }
 
 bool model_has_surplus(const struct model *model, const struct model_node *replica)
@@ -208,8 +225,11 @@ bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
     return own->replid[0] != '\0' && strcmp(own->replid, its->replid) == 0 &&
-           own->offset == its->offset && model_missing_between(own, its) > 0 &&
-           own->keys - own->expires > its->keys - its->expires;
+           own->offset == its->offset &&
+           (model_misplaced_between(a, b) > 0 ||
+               (model_missing_between(own, its) > 0 &&
+                   own->keys - own->expires > its->keys - its->expires &&
+                   model_misplaced_between(b, a) == 0));
 }
 
 /* A primary counts the syncs of all its replicas together, and each may need one. */

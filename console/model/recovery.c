@@ -340,7 +340,7 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
                        other = recovery_copy_of(model, model->nodes[primary], second);
     if (model_has_more_keys_at_same_offset(first, second) ||
         model_has_more_keys_at_same_offset(second, first))
-        return first->figures.keys > second->figures.keys;
+        return model_has_more_keys_at_same_offset(first, second);
     if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
         return copy > other;
     if (replica_json_of(model, first) == REPLICA_JSON_LACKS &&

@@ -411,15 +411,23 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
     expect_done("-p %d --yes fix replica-incomplete", port);
     node_expect(replica, "0", "DBSIZE");
-    node_expect(primary, "OK", "SET other value");
-    wait_until(20000, node_in_sync(replica, primary));
-    save_and_restart(replica);
-    node_expect(primary, "1", "DEL other");
-    wait_until(20000, node_in_sync(replica, primary));
-    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
-    expect_done("-p %d --yes fix replica-incomplete", port);
     expect_done("-p %d --yes rolling --at %d true", port, node_port(replica));
     cr_expect(slotctl_printed("to the wrong database"), "%s", slotctl_output);
+
+    /* If that replica takes over nevertheless, the former primary has the last correct copy. */
+    node_expect(primary, "OK", "SET key newer");
+    wait_until(20000, node_in_sync(replica, primary));
+    save_and_restart(replica);
+    node_expect(primary, "OK", "SET other value");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect(wait_for(20000, slotctl_finds(scratch_printf("-p %d", port), "replica-has-more-keys",
+                                  "warning", "1 key")),
+        "%s", slotctl_output);
+    slotctl("-p %d --yes fix", port);
+    node_expect(primary, "OK", "READONLY");
+    node_expect(primary, "value", "GET other");
 }
 
 /* Slot 0 has one small key in database 0, and 40 of 10 KB in database 3. */

@@ -1207,6 +1207,21 @@ Test(console_recovery, the_files_of_a_replica_that_hangs_are_copied_if_its_prima
     cr_expect_eq(strstr(advice, "first copy its files"), advice, "%s", advice);
 }
 
+Test(console_recovery, a_replica_that_has_misplaced_keys_is_not_preferred)
+{
+    static const char replica[] =
+        "valkey_version:9.1.0\r\nrole:slave\r\nmaster_replid:old\r\nslave_repl_offset:99\r\n"
+        "master_link_status:down\r\nmaster_link_down_since_seconds:0\r\n%s\r\n";
+    fake_cluster_silence(model, 7001);
+    for (int good = 7004; good <= 7005; good++) {
+        say(good, scratch_printf(replica, "db3:keys=200,expires=0"));
+        say(7004 + 7005 - good,
+            scratch_printf(replica, "db0:keys=100,expires=0\r\ndb3:keys=100,expires=0"));
+        cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).replica,
+            fake_cluster_find(model, good));
+    }
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
@@ -1409,6 +1424,14 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
     come_back(restarted)->last_seen.expires = ALL;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
+    come_back(restarted);
+    say(7002, "run_id:a\r\ndb0:keys=2000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "another shard has only shrunk");
+    struct model_node *heir = come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
+    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
+    heir->last_seen.slots = 0;
+    say(7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, a restart and new keys");
     come_back(restarted)->last_seen.keys = 6;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
     come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
