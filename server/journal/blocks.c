@@ -28,7 +28,7 @@ static size_t blocks_size(struct block *block)
     return block->capacity == STANDARD_CAPACITY ? BLOCK_SIZE : malloc_usable_size(block);
 }
 
-struct block *blocks_new(size_t capacity)
+struct block *blocks_new(struct journal *journal, size_t capacity)
 {
     struct block *block = memory_alloc(sizeof *block + capacity);
     atomic_init(&block->next, NULL);
@@ -37,15 +37,18 @@ struct block *blocks_new(size_t capacity)
     block->used = 0;
     block->capacity = capacity;
     block->readers = 0;
+    atomic_fetch_add_explicit(&journal->memory, blocks_size(block), memory_order_relaxed);
     return block;
 }
 
-void blocks_free_list(struct block *list)
+void blocks_free_list(struct journal *journal, struct block *list)
 {
     while (list != NULL) {
         struct block *block = list;
         list = block->previous;
+        size_t size = blocks_size(block);
         free(block);
+        atomic_fetch_sub_explicit(&journal->memory, size, memory_order_release);
     }
 }
 
@@ -61,17 +64,15 @@ void blocks_link(struct journal *journal, struct block *block)
     else
         atomic_store_explicit(&last->next, block, memory_order_release);
     chain->last = block;
-    journal->memory += blocks_size(block);
 }
 
 static struct block *blocks_take_spare(struct journal *journal)
 {
     struct block *block = journal->spares;
     if (block == NULL)
-        return blocks_new(blocks_capacity(journal));
+        return blocks_new(journal, blocks_capacity(journal));
     journal->spares = block->previous;
     journal->spare_count--;
-    journal->memory -= BLOCK_SIZE;
     return block;
 }
 
@@ -116,7 +117,6 @@ static void blocks_retire(struct journal *journal, struct block *block, struct b
         journal->spare_count++;
         return;
     }
-    journal->memory -= blocks_size(block);
     block->previous = *list;
     *list = block;
 }
@@ -148,7 +148,7 @@ void blocks_trim_all(struct journal *journal)
         pthread_mutex_lock(&journal->mutex);
         list = blocks_trim(journal);
         pthread_mutex_unlock(&journal->mutex);
-        blocks_free_list(list);
+        blocks_free_list(journal, list);
     } while (list != NULL);
 }
 
@@ -158,7 +158,6 @@ struct block *blocks_take_chain(struct journal *journal, struct chain *chain)
     struct block *block = chain->first;
     while (block != NULL) {
         struct block *next = atomic_load_explicit(&block->next, memory_order_relaxed);
-        journal->memory -= blocks_size(block);
         block->previous = list;
         list = block;
         block = next;
@@ -185,7 +184,6 @@ struct block *blocks_update_active(struct journal *journal)
     while (journal->spares != NULL) {
         struct block *spare = journal->spares;
         journal->spares = spare->previous;
-        journal->memory -= BLOCK_SIZE;
         spare->previous = list;
         list = spare;
     }

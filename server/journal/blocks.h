@@ -57,7 +57,7 @@ struct journal {
     size_t live_readers;            /* mutex; number of readers that are not cut off */
     struct block *spares;           /* mutex; linked by `previous` */
     unsigned spare_count;           /* mutex */
-    size_t memory;                  /* mutex */
+    atomic_size_t memory;           /* of all blocks, until they have been freed */
     bool backlog;                   /* mutex */
     size_t backlog_size;            /* mutex */
     int64_t backlog_start;          /* mutex; the offset when it was started */
@@ -95,8 +95,8 @@ struct block *blocks_update_active(struct journal *journal);
 struct block *blocks_find(const struct journal *journal, int64_t offset); /* NULL: not held */
 
 /* The mutex must not be held for these. */
-struct block *blocks_new(size_t capacity);
-void blocks_free_list(struct block *list);
+struct block *blocks_new(struct journal *journal, size_t capacity);
+void blocks_free_list(struct journal *journal, struct block *list);
 void blocks_trim_all(struct journal *journal); /* takes the mutex for short times */
 
 #endif

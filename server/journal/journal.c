@@ -50,7 +50,7 @@ void journal_destroy(struct journal *journal)
     if (journal == NULL)
         return;
     journal->backlog = false;
-    blocks_free_list(blocks_update_active(journal));
+    blocks_free_list(journal, blocks_update_active(journal));
     pthread_mutex_destroy(&journal->mutex);
     pthread_mutex_destroy(&journal->wake_mutex);
     free(journal);
@@ -108,11 +108,11 @@ static void journal_wake_lagging(struct journal *journal, int64_t lag)
 /* Copies the bytes to new blocks, a list linked by `previous` that begins with the first bytes.
  * There are several, because the last block stays in memory until more has been written than the
  * backlog keeps. */
-static struct block *journal_fill_blocks(struct bytes data)
+static struct block *journal_fill_blocks(struct journal *journal, struct bytes data)
 {
     struct block *list = NULL;
     while (data.len > 0) {
-        struct block *block = blocks_new(data.len < LARGE_PART ? data.len : LARGE_PART);
+        struct block *block = blocks_new(journal, data.len < LARGE_PART ? data.len : LARGE_PART);
         data.len -= block->capacity;
         memcpy(block->data, data.data + data.len, block->capacity);
         block->used = block->capacity;
@@ -158,7 +158,7 @@ static int64_t journal_append_bytes(struct journal *journal, int db, bool multi,
     int64_t offset = atomic_load_explicit(&journal->state.offset, memory_order_relaxed);
     if (!atomic_load_explicit(&journal->state.active, memory_order_relaxed)) {
         pthread_mutex_unlock(&journal->mutex);
-        blocks_free_list(large);
+        blocks_free_list(journal, large);
         return offset;
     }
     bool begun = multi && blocks_put(journal, BYTES("*1\r\n$5\r\nMULTI\r\n"));
@@ -183,7 +183,7 @@ static int64_t journal_append_bytes(struct journal *journal, int db, bool multi,
         unneeded = blocks_trim(journal);
     pthread_mutex_unlock(&journal->mutex);
     if (__builtin_expect(begun, 0)) {
-        blocks_free_list(unneeded);
+        blocks_free_list(journal, unneeded);
         if (is_large)
             blocks_trim_all(journal);
         if (atomic_load_explicit(&journal->state.wake, memory_order_relaxed))
@@ -199,7 +199,7 @@ int64_t journal_append_raw(struct journal *journal, int db, struct bytes request
     if (__builtin_expect(request.len < LARGE, 1))
         return journal_append_bytes(journal, db, false, request, NULL, NULL);
     return journal_append_bytes(
-        journal, db, false, (struct bytes){ 0 }, journal_fill_blocks(request), NULL);
+        journal, db, false, (struct bytes){ 0 }, journal_fill_blocks(journal, request), NULL);
 }
 
 int64_t journal_append_transaction(
@@ -213,7 +213,7 @@ int64_t journal_append_transaction(
         *substitute = (struct journal_substitute){ .end = (int64_t)rest.len, .len = file->len };
         memcpy(substitute->text, file->data, file->len);
     }
-    struct block *large = rest.len < LARGE ? NULL : journal_fill_blocks(rest);
+    struct block *large = rest.len < LARGE ? NULL : journal_fill_blocks(journal, rest);
     int64_t offset =
         journal_append_bytes(journal, db, true, rest, large, file ? &substitute : NULL);
     free(substitute);
@@ -331,9 +331,5 @@ void journal_wake_readers(struct journal *journal)
 
 size_t journal_memory(const struct journal *journal)
 {
-    pthread_mutex_t *mutex = (pthread_mutex_t *)&journal->mutex;
-    pthread_mutex_lock(mutex);
-    size_t memory = journal->memory;
-    pthread_mutex_unlock(mutex);
-    return memory;
+    return atomic_load_explicit(&journal->memory, memory_order_acquire);
 }

@@ -142,7 +142,7 @@ void journal_restart(struct journal *journal, const char *id, int64_t offset)
     (void)blocks_update_active(journal); /* active with the backlog alone: nothing to free */
     journal->last_db = JOURNAL_NO_DB;
     journal_unlock(journal);
-    blocks_free_list(unneeded);
+    blocks_free_list(journal, unneeded);
 }
 
 void journal_backlog_start(struct journal *journal)
@@ -168,7 +168,7 @@ void journal_backlog_stop(struct journal *journal)
         unneeded = blocks_update_active(journal);
     }
     journal_unlock(journal);
-    blocks_free_list(unneeded);
+    blocks_free_list(journal, unneeded);
     blocks_trim_all(journal);
 }
 

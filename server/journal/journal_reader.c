@@ -95,7 +95,7 @@ void journal_reader_close(struct journal_reader *reader)
     }
     pthread_mutex_unlock(&journal->mutex);
     pthread_mutex_unlock(&journal->wake_mutex);
-    blocks_free_list(unneeded);
+    blocks_free_list(journal, unneeded);
     blocks_trim_all(journal);
     free(reader);
 }
@@ -139,7 +139,7 @@ void journal_reader_advance(struct journal_reader *reader, size_t len)
         if (!atomic_load_explicit(&reader->cut, memory_order_relaxed))
             unneeded = blocks_trim(journal);
         pthread_mutex_unlock(&journal->mutex);
-        blocks_free_list(unneeded);
+        blocks_free_list(journal, unneeded);
     } else {
         atomic_store_explicit(&reader->offset, offset, memory_order_release);
     }
