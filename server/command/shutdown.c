@@ -299,13 +299,22 @@ static bool shutdown_is_aof_incomplete(void)
     return config_is(CONFIG_APPENDONLY) && aof_is_on(aof) && aof_synced_offset(aof) < 0;
 }
 
+/* A replica confirms writes that are not in its file yet. Closing the file waits only briefly. */
+static bool shutdown_is_aof_behind(const struct shutdown *now)
+{
+    enum { LAG_MAX = 1024 * 1024 };
+    const struct aof *aof = persistence_aof();
+    return !(now->flags & SHUTDOWN_NOSAVE) && config_is(CONFIG_APPENDONLY) && aof_is_on(aof) &&
+           (aof_errno(aof) != 0 || (aof_lag(aof) > LAG_MAX && !(now->flags & SHUTDOWN_NOW)));
+}
+
 static bool shutdown_check_aof(const struct shutdown *now)
 {
-    return !shutdown_is_aof_incomplete() ||
+    if (shutdown_is_aof_incomplete())
+        return shutdown_goes_on_after(now, "Writing initial AOF, can't exit");
+    return !shutdown_is_aof_behind(now) ||
            shutdown_goes_on_after(now,
-               aof_lacks_data(persistence_aof())
-                   ? "The append-only file lacks the latest writes, because its rewrite has failed"
-                   : "Writing initial AOF, can't exit");
+               "The append-only file lacks the latest writes, because its disk is failing or slow");
 }
 
 /* The disk may have room again, and the next regular attempt may be minutes away. */
@@ -357,7 +366,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
     if (is_new)
         shutdown_retry_rewrite();
     bool in_time = !(now.flags & SHUTDOWN_NOW) && executor->now < now.deadline;
-    if (in_time && shutdown_is_aof_incomplete())
+    if (in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_behind(&now)))
         return;
     if (now.save != SAVE_NOT_BEGUN) {
         shutdown_end_save(&now);

@@ -220,6 +220,27 @@ Test(full_disk, shutdown_needs_an_append_only_file_with_the_data, CASE_TEST)
     node_expect(node, "3000001", "STRLEN k");
 }
 
+Test(full_disk, a_replica_does_not_shut_down_without_the_writes_that_it_has_confirmed, CASE_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server exits when its disk is full");
+    const char *disk = small_disk_mount(2048);
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start("dir %s\nappendonly yes\nshutdown-timeout 1\n", disk);
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    small_disk_fill(disk);
+    node_expect(primary, "OK", "SET k %s", scratch_printf("%100000s", "x"));
+    wait_until(20000, node_info_is(replica, "aof_last_write_status", "err"));
+    node_expect(replica, "-ERR Errors trying to SHUTDOWN*", "SHUTDOWN");
+    make_room(disk);
+    wait_until(20000, node_info_is(replica, "aof_last_write_status", "ok"));
+    cr_assert_eq(node_stop(replica), 0);
+    node_restart(replica);
+    node_expect(replica, "100000", "STRLEN k");
+}
+
 Test(full_disk, a_cluster_node_starts_without_room_for_a_new_nodes_conf, CASE_TEST)
 {
     const char *disk = small_disk_mount(1000);
