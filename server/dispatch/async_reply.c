@@ -46,7 +46,7 @@ struct async_reply *async_reply_begin(struct call *call)
     async_reply->has_place = call->session->exec_reply != NULL;
     if (async_reply->has_place)
         async_reply->place = exec_reply_defer(call->session);
-    call->session->flags |= SESSION_PARKED;
+    call->session->flags = (call->session->flags | SESSION_PARKED) & ~(unsigned)SESSION_BLOCKS;
     atomic_fetch_add(&async_reply_waiting, 1);
     return async_reply;
 }

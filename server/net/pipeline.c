@@ -361,9 +361,9 @@ static void pipeline_drop_executed(struct connection *connection)
  * element. */
 static void pipeline_limit_input(struct connection *connection)
 {
-    enum { ENOUGH = 1024 * 1024 };
+    enum { ENOUGH = 1024 * 1024, BLOCKED = SESSION_PARKED | SESSION_BLOCKS };
     bool enough = pipeline_is_blocked(connection) && connection->input.len > ENOUGH &&
-                  !(connection->session.flags & SESSION_PARKED) &&
+                  (connection->session.flags & BLOCKED) != BLOCKED &&
                   !(connection->waiting && connection->waits_to_block);
     connection_set_reading(connection, !enough);
 }

@@ -268,6 +268,7 @@ static void wait_begin(struct call *call, const struct waiter *request, int64_t 
     struct waiter *waiter = memory_alloc(sizeof(*waiter));
     *waiter = *request;
     waiter->reply = async_reply_begin(call);
+    call->session->flags |= SESSION_BLOCKS;
     waiter->session_id = call->session->id;
     waiter->deadline = timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : 0;
     atomic_fetch_add(&limited, waiter->deadline != 0);

@@ -319,6 +319,23 @@ Test(eviction, writes_that_a_stalled_replica_has_not_read_evict_nothing, CASE_TE
     node_resume(replica);
 }
 
+/* The save takes a second, in which all requests could be read. */
+Test(eviction, requests_that_wait_behind_a_save_evict_nothing, CASE_TEST)
+{
+    enum { WRITES = 300 };
+    struct node *node = node_start("maxmemory-policy allkeys-lru\nrdb-key-save-delay 1000000\n");
+    struct client *client = node_client(node);
+    node_expect(node, "OK", "SET cold value");
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + 12000000);
+    const char *value = scratch_printf("%0100000d", 0);
+    client_queue(client, "SAVE");
+    for (int i = 0; i < WRITES; i++)
+        client_queue(client, "SET hot %s", value);
+    client_expect_success(client, 1 + WRITES);
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+}
+
 /* Saves a key with this idle time or frequency on one node, and loads it on the other. */
 static void check_saved_usage(struct node *from, struct node *to, const char *policy,
     const char *option, int64_t value, const char *question)
