@@ -206,8 +206,7 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
         if (recovery_may_have_more(model, i))
             cli_announce(backup->cli,
                 "warning: replica %s may have writes that its primary lacks, which won't be in "
-                "this "
-                "backup: see slotctl check",
+                "this backup: see slotctl check",
                 finding_node_name(model, i).text);
     }
     return true;

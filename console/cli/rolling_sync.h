@@ -7,7 +7,8 @@
 
 #include "console/cli/cli_nodes.h"
 
-/* Whether the node is older than its primary, or than the replica that would take over from it, or may misplace keys. */
+/* Whether the node is older than its primary, or than the replica that would take over from it, or
+ * may misplace keys. */
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
 
 /* The state of a node and its primary just before the node's command. */

@@ -28,8 +28,8 @@ static struct node_id baseline_primary(const struct model_node *node)
     return node->replica ? node->primary : (struct node_id){ "" };
 }
 
-/* The other nodes may report a failure before the node's own poll has timed out, and still report it
- * when the node responds again. */
+/* The other nodes may report a failure before the node's own poll has timed out, and still report
+ * it when the node responds again. */
 static enum baseline_contact baseline_contact(const struct model_node *node)
 {
     return !model_node_responds(node) ? BASELINE_SILENT

@@ -91,8 +91,8 @@ static int64_t lost_keys_count_expired(
     return (int64_t)fmin(counted, (double)seen->expires);
 }
 
-/* How many of those are plausible. With a mix of TTLs, the average says little about the short ones,
- * but the rate at which keys have been expiring does. */
+/* How many of those are plausible. With a mix of TTLs, the average says little about the short
+ * ones, but the rate at which keys have been expiring does. */
 static int64_t lost_keys_count_plausible(
     const struct model_shard_keys *had, const struct model_node *primary)
 {
@@ -102,7 +102,8 @@ static int64_t lost_keys_count_plausible(
     return (int64_t)fmin(estimate, (double)had->seen.expires);
 }
 
-/* Compares a new primary process with the previous one. If it started empty, all its keys are new. */
+/* Compares a new primary process with the previous one. If it started empty, all its keys are
+ * new. */
 static bool lost_keys_find_loss(const struct model *model, const struct model_shard *shard,
     const struct model_shard_keys *had, int64_t wall, struct model_event *loss)
 {
@@ -256,7 +257,8 @@ static bool lost_keys_is_same_process(
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
- * and has not been a replica since, all its keys are new. A node from outside the shard may have received them in a move. */
+ * and has not been a replica since, all its keys are new. A node from outside the shard may have
+ * received them in a move. */
 static int64_t lost_keys_count_left(
     const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -275,7 +277,8 @@ static int64_t lost_keys_count_unexpired(
     return recovery_count_unexpired(seen, model->merged_wall - seen->wall);
 }
 
-/* Whether a primary lacks most of the unexpired keys that were seen, if these are more than `few`. */
+/* Whether a primary lacks most of the unexpired keys that were seen, if these are more than
+ * `few`. */
 static bool lost_keys_has_shrunk(const struct model *model, const struct model_last_seen *seen,
     const struct model_node *node, int64_t few)
 {

@@ -257,7 +257,8 @@ static bool recovery_is_covered(const struct model *model, int index, int primar
            (node->replica && !model_node_is_lost(other) && recovery_has_followed(node, other));
 }
 
-/* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests that. */
+/* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests
+ * that. */
 static const char *recovery_explain_lack(const struct model *model, int index, int primary)
 {
     const struct model_node *node = model->nodes[index], *other = model->nodes[primary];

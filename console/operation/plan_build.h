@@ -38,7 +38,8 @@ void plan_finish_moves(struct plan *plan, const struct model *model);
  * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
 /* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
- * they look like the keys of an interrupted move. merged: if the move is itself a merge, the slots whose leftovers the user wants to be merged, which don't count; otherwise NULL. */
+ * they look like the keys of an interrupted move. merged: if the move is itself a merge, the slots
+ * whose leftovers the user wants to be merged, which don't count; otherwise NULL. */
 bool plan_check_redis_leftovers(
     const struct model *model, int target, const struct slot_set *merged, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.

@@ -222,7 +222,8 @@ static void step_conflict_take_result(struct moving_slot *slot, bool is_gone, bo
 }
 
 /* The order of a set or hash in a payload differs between nodes, and so may its encoding. Returns
- * the command that lists the contents; NULL for other types. The expiries of fields aren't compared, nor is that of the key. */
+ * the command that lists the contents; NULL for other types. The expiries of fields aren't
+ * compared, nor is that of the key. */
 static const char *step_conflict_choose_listing(struct bytes payload)
 {
     switch (payload.len > 0 ? (uint8_t)payload.data[0] : RDB_TYPE_STRING) {

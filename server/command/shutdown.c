@@ -291,8 +291,8 @@ static void shutdown_save_ended(void *number, const struct error *error)
 }
 
 /* With `appendonly yes` the next start reads the append-only file alone. So the file must have the
- * data, which it lacks after CONFIG SET appendonly yes, a full sync or a long disk failure, until its first
- * rewrite has succeeded. */
+ * data, which it lacks after CONFIG SET appendonly yes, a full sync or a long disk failure, until
+ * its first rewrite has succeeded. */
 static bool shutdown_is_aof_incomplete(void)
 {
     const struct aof *aof = persistence_aof();

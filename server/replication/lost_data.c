@@ -28,8 +28,8 @@
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
  *
- * Function libraries are saved like keys. For their sake alone, a primary is replaced only if it has
- * fewer of them, and no keys.
+ * Function libraries are saved like keys. For their sake alone, a primary is replaced only if it
+ * has fewer of them, and no keys.
  *
  * A primary that refuses INFO is only replaced if it is slotd and its snapshot is empty: see
  * lost_data_may_have_started_empty. A lower key count proves nothing, because keys expire.

@@ -44,8 +44,8 @@ bool slotctl_printed(const char *part);
 /* Runs slotctl with these arguments, and returns the exit code. */
 int slotctl(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same with --json. Returns the document, which the caller frees with json_decref. The test
- * fails where the exit code isn't `expected` (-1: any), or where standard output has anything other than the
- * document. */
+ * fails where the exit code isn't `expected` (-1: any), or where standard output has anything other
+ * than the document. */
 json_t *slotctl_json(int expected, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The document of `slotctl status`, whatever the verdict is. The caller frees it. */
 json_t *slotctl_status(int port);
