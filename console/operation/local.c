@@ -152,12 +152,13 @@ uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
 
 /* --- asking a node --- */
 
+/* limit_ms: 0 for the client's limit. */
 static redisReply *local_ask(struct client *client, uint16_t port, const struct bytes *argv,
-    size_t argc, struct error *error)
+    size_t argc, int64_t limit_ms, struct error *error)
 {
     struct address address = { .ip = "127.0.0.1", .port = port };
     struct client_node *node = client_node_new(client, &address);
-    redisReply *reply = client_node_ask(node, argv, argc, 0, error);
+    redisReply *reply = client_node_ask(node, argv, argc, limit_ms, error);
     client_node_free(node);
     return reply;
 }
@@ -179,7 +180,7 @@ static bool local_ask_folder(struct client *client, uint16_t port, char *path, s
 {
     static const struct bytes argv[] = { { "CONFIG", 6 }, { "GET", 3 }, { "dir", 3 } };
     struct bytes text;
-    redisReply *reply = local_ask(client, port, argv, 3, error);
+    redisReply *reply = local_ask(client, port, argv, 3, 0, error);
     bool told = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
                 reply_text(reply->element[1], &text) && text.len < LOCAL_PATH_MAX;
     if (told) {
@@ -384,7 +385,7 @@ static bool local_never(void *context)
 static bool local_answers(struct client *client, uint16_t port)
 {
     static const struct bytes ping = { "PING", 4 };
-    redisReply *reply = local_ask(client, port, &ping, 1, NULL);
+    redisReply *reply = local_ask(client, port, &ping, 1, 0, NULL);
     bool ready = reply != NULL && !reply_error_is(reply, "LOADING");
     if (reply != NULL)
         freeReplyObject(reply);
@@ -462,7 +463,8 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t l
     if (pid == 0 && !talks)
         return true;
     *was_running = true;
-    redisReply *reply = talks ? local_ask(client, port, &shutdown_words, 1, &why) : NULL;
+    int64_t start = client_now();
+    redisReply *reply = talks ? local_ask(client, port, &shutdown_words, 1, limit_ms, &why) : NULL;
     if (reply_is_error(reply)) {
         error_set(error, "node %u refuses to shut down: %.200s", port, reply->str);
         freeReplyObject(reply);
@@ -474,7 +476,6 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t l
         return error_set(
             error, "node %u (process %d) can't be stopped: %s", port, (int)pid, strerror(errno));
     }
-    int64_t start = client_now();
     while (!local_is_gone(dir, port, pid)) {
         if (client_now() - start >= limit_ms) {
             return error_set(error, "node %u (process %d) is still running after %g s", port,

@@ -59,6 +59,7 @@ static struct shutdown {
     unsigned later_flags;   /* of a later SHUTDOWN NOSAVE, which count if a script is in the way */
     int64_t patient_until;  /* Unix ms; after this, scripts that delay the pause are killed */
     int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
+    int64_t paused_at;      /* Unix ms */
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
     bool may_leave;         /* step 1 is done */
     enum save_state save;
@@ -202,7 +203,8 @@ static bool shutdown_pause(struct shutdown *now)
     if (!open) {
         pause_end(PAUSE_SHUTDOWN);
     } else if (paused) {
-        now->deadline = clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
+        now->paused_at = shutdown_state.paused_at = clock_unix_ms();
+        now->deadline = now->paused_at + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.deadline = now->deadline;
         slot_queue_join(&script_stop, &slot_queue_all);
     }
@@ -299,20 +301,33 @@ static bool shutdown_is_aof_incomplete(void)
     return config_is(CONFIG_APPENDONLY) && aof_is_on(aof) && aof_synced_offset(aof) < 0;
 }
 
-/* A replica confirms writes that are not in its file yet. Closing the file waits only briefly. */
-static bool shutdown_is_aof_behind(const struct shutdown *now)
+static bool shutdown_is_aof_failing(const struct shutdown *now)
+{
+    return !(now->flags & SHUTDOWN_NOSAVE) && aof_is_on(persistence_aof()) &&
+           aof_errno(persistence_aof()) != 0;
+}
+
+/* A replica confirms writes that are not in its file yet, and closing the file waits only
+ * briefly. */
+static bool shutdown_is_aof_behind(void)
 {
     enum { LAG_MAX = 1024 * 1024 };
-    const struct aof *aof = persistence_aof();
-    return !(now->flags & SHUTDOWN_NOSAVE) && config_is(CONFIG_APPENDONLY) && aof_is_on(aof) &&
-           (aof_errno(aof) != 0 || (aof_lag(aof) > LAG_MAX && !(now->flags & SHUTDOWN_NOW)));
+    return aof_errno(persistence_aof()) == 0 && aof_lag(persistence_aof()) > LAG_MAX;
+}
+
+/* A busy disk is often behind for a moment, so it gets some time even with NOW. */
+static bool shutdown_has_time_for_aof(const struct shutdown *now)
+{
+    enum { LEAST_MS = 10000 };
+    return !(now->flags & SHUTDOWN_FORCE) && clock_unix_ms() < now->paused_at + LEAST_MS;
 }
 
 static bool shutdown_check_aof(const struct shutdown *now)
 {
     if (shutdown_is_aof_incomplete())
         return shutdown_goes_on_after(now, "Writing initial AOF, can't exit");
-    return !shutdown_is_aof_behind(now) ||
+    return !(shutdown_is_aof_failing(now) ||
+               (shutdown_is_aof_behind() && !shutdown_has_time_for_aof(now))) ||
            shutdown_goes_on_after(now,
                "The append-only file lacks the latest writes, because its disk is failing or slow");
 }
@@ -366,7 +381,8 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
     if (is_new)
         shutdown_retry_rewrite();
     bool in_time = !(now.flags & SHUTDOWN_NOW) && executor->now < now.deadline;
-    if (in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_behind(&now)))
+    if ((in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_failing(&now))) ||
+        (shutdown_is_aof_behind() && (in_time || shutdown_has_time_for_aof(&now))))
         return;
     if (now.save != SAVE_NOT_BEGUN) {
         shutdown_end_save(&now);

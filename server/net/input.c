@@ -56,6 +56,13 @@ void input_release_buffer(struct connection *connection)
     } else {
         buffer_free(input);
     }
+    temporary_set(&connection->backlog, 0);
+}
+
+void input_exempt_backlog(struct connection *connection, bool piles_up)
+{
+    if (piles_up || connection->backlog.bytes > 0)
+        temporary_set(&connection->backlog, connection->input.capacity);
 }
 
 static void input_fit_buffer(struct buffer *input)
@@ -177,10 +184,13 @@ static struct iovec input_make_room(struct connection *connection)
     /* Otherwise a pipeline of requests of about 10 KB would be read one request at a time. */
     size_t least = input->capacity == INPUT_SIZE ? INPUT_SIZE * 3 / 4 : INPUT_SIZE / 4;
     bool needs_more = (room < least && !is_last_part) || (room < wanted && room < READ_MAX);
+    if (needs_more && connection->backlog.bytes > 0) /* the old and the new buffer */
+        temporary_set(&connection->backlog, 3 * input->capacity + wanted);
     if (needs_more && wanted > INPUT_SIZE)
         buffer_reserve_exactly(input, wanted + OPTIONS_SIZE);
     else if (needs_more)
         buffer_reserve(input, INPUT_SIZE);
+    input_exempt_backlog(connection, false);
     room = input->capacity - input->len;
     struct iovec next = { input->data + input->len, room < READ_MAX ? room : READ_MAX };
     if (input->capacity >= NEW_MEMORY_ALWAYS)

@@ -16,6 +16,9 @@ enum { INPUT_TAKEN_MIN = 64 * 1024 };
  * have sent something are added to the list `ready`. Connections that the client has closed, or
  * whose input exceeds its limit, are closed. */
 void input_read(struct worker *worker);
+/* Exempts the input from maxmemory if it is piling up, and keeps it so until it has been processed.
+ * Redis leaves such requests in the socket, so they don't evict keys there either. */
+void input_exempt_backlog(struct connection *connection, bool piles_up);
 /* Returns the connection's buffer to the shared ones, when all of its input has been processed. */
 void input_release_buffer(struct connection *connection);
 /* If only a few bytes are left in the connection's buffer, frees the rest of it. They may move. */

@@ -362,9 +362,11 @@ static void pipeline_drop_executed(struct connection *connection)
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024, BLOCKED = SESSION_PARKED | SESSION_BLOCKS };
-    bool enough = pipeline_is_blocked(connection) && connection->input.len > ENOUGH &&
-                  (connection->session.flags & BLOCKED) != BLOCKED &&
+    bool piles_up =
+        pipeline_is_blocked(connection) && (connection->session.flags & BLOCKED) != BLOCKED;
+    bool enough = piles_up && connection->input.len > ENOUGH &&
                   !(connection->waiting && connection->waits_to_block);
+    input_exempt_backlog(connection, piles_up);
     connection_set_reading(connection, !enough);
 }
 

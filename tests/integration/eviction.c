@@ -5,6 +5,7 @@
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <math.h>
@@ -333,6 +334,22 @@ Test(eviction, requests_that_wait_behind_a_save_evict_nothing, CASE_TEST)
     for (int i = 0; i < WRITES; i++)
         client_queue(client, "SET hot %s", value);
     client_expect_success(client, 1 + WRITES);
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+}
+
+/* Each client gets an input buffer of 2 MB. */
+Test(eviction, requests_that_many_clients_have_piled_up_evict_nothing, CASE_TEST)
+{
+    enum { CLIENTS = 10 };
+    struct node *node = node_start("maxmemory-policy allkeys-lru\n");
+    node_expect(node, "OK", "SET cold value");
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + 8000000);
+    node_expect(node, "OK", "CLIENT PAUSE 1000 WRITE");
+    cr_assert_eq(
+        shell_run(60000, NULL, "redis-benchmark -p %d -c %d -P 3000 -n %d -d 1000 -t set -q",
+            node_port(node), CLIENTS, CLIENTS * 3000),
+        0);
     cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
 }
 
