@@ -356,11 +356,14 @@ static enum lost_keys_result lost_keys_decide(
     const struct model_node *owner = lost_keys_find_last_owner(model, node);
     if (owner == NULL || node->shard < 0)
         return LOST_KEYS_NONE;
-    bool has_rolled_back = owner == node && !lost_keys_is_same_process(&owner->last_seen, node) &&
-                           recovery_count_rolled_back(&owner->last_seen, node) > 0;
+    bool has_rolled_back =
+        !lost_keys_is_same_process(&owner->last_seen, node) &&
+        (owner == node || node->figures.uptime * 1000 <= model_last_seen_age(model, owner)) &&
+        recovery_count_rolled_back(&owner->last_seen, node) > 0;
     if (!has_rolled_back && !lost_keys_lacks_most(model, &owner->last_seen, node))
         return LOST_KEYS_NONE;
-    return model->open > 0 || lost_keys_is_pending(model, &owner->last_seen, node)
+    return (model->open > 0 && lost_keys_count_left(&owner->last_seen, node) > 0) ||
+                   lost_keys_is_pending(model, &owner->last_seen, node)
                ? LOST_KEYS_UNDECIDED
                : LOST_KEYS_LOST;
 }
