@@ -343,6 +343,7 @@ static int rolling_do_node(struct rolling *rolling)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
+    rolling_sync_expect(cli->model, &node->id, false);
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
@@ -607,6 +608,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     int code = cli_nodes_choose(cli, "--at", arguments->values[ROLLING_AT], &nodes);
     if (code == CLI_DONE && arguments->values[ROLLING_FULL_SYNC] != NULL)
         code = rolling_choose_synced(cli, arguments->values[ROLLING_FULL_SYNC], &nodes, &named);
+    for (size_t i = 0; i < named.count; i++)
+        rolling_sync_expect(cli->model, &named.items[i].id, true);
     if (code == CLI_DONE)
         code = rolling_check_all_answer(cli);
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
@@ -632,6 +635,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
                        ? rolling_do_all(cli, &nodes, &named, arguments)
                        : CLI_NOT_CONFIRMED;
     }
+    for (size_t i = 0; i < named.count; i++) /* for the next command of a batch */
+        rolling_sync_expect(cli->model, &named.items[i].id, false);
     cli_nodes_free(&named);
     cli_nodes_free(&nodes);
     return code;

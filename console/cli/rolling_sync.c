@@ -25,8 +25,15 @@ bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
                model_node_may_misplace_keys(node));
 }
 
+void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_expected)
+{
+    int index = model_find_id(model, id);
+    if (index != MODEL_NOBODY)
+        model->nodes[index]->awaits_full_sync = is_expected;
+}
+
 struct rolling_sync rolling_sync_begin(
-    const struct model *model, const struct node_id *id, bool is_required)
+    struct model *model, const struct node_id *id, bool is_required)
 {
     int index = model_find_id(model, id);
     const struct model_node *node = model->nodes[index],
@@ -35,6 +42,7 @@ struct rolling_sync rolling_sync_begin(
                                                   model_node_has_skipped_writes(node) ||
                                                   model_node_may_misplace_keys(node) ||
                                                   model_missing_keys(model, node) > 0 };
+    rolling_sync_expect(model, id, true);
     memcpy(before.run_id, node->run_id, sizeof before.run_id);
     if (primary != NULL) {
         memcpy(before.primary_run_id, primary->run_id, sizeof before.primary_run_id);

@@ -11,6 +11,9 @@
  * may misplace keys. */
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
 
+/* Sets awaits_full_sync of the node, if it is in the model. rolling_sync_begin does that, too. */
+void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_expected);
+
 /* The state of a node and its primary just before the node's command. */
 struct rolling_sync {
     bool is_required; /* by --full-sync, or because the node is likely to lack writes */
@@ -20,7 +23,7 @@ struct rolling_sync {
 
 /* The node must be in the model. */
 struct rolling_sync rolling_sync_begin(
-    const struct model *model, const struct node_id *id, bool is_required);
+    struct model *model, const struct node_id *id, bool is_required);
 /* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A
  * node that is still too old for that is left alone, which is an error if the sync is required.
  * Returns an exit code. */

@@ -297,7 +297,8 @@ static void findings_find_incomplete(
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool has_skipped = primary != MODEL_NOBODY && finding_has_figures(node) &&
                            node->figures.link_up && model_node_has_skipped_writes(node);
-        if ((count == 0 && !has_skipped) || replica_json_explains_missing_keys(model, i))
+        if ((count == 0 && !has_skipped) || model_misplaced_keys(model, node) > 0 ||
+            replica_json_explains_missing_keys(model, i))
             continue;
         if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||
             capacity_lacks_database(node, model->nodes[primary]))
@@ -309,17 +310,11 @@ static void findings_find_incomplete(
                 "%s", recovery_skipped_advice);
             continue;
         }
-        struct finding *finding =
-            model_misplaced_keys(model, node) > 0
-                ? finding_add(findings, row, model, i,
-                      "replica %s has applied the writes of at least %s to the wrong database: if "
-                      "it takes over, they are lost",
-                      finding_node_name(model, i).text, format_keys(&missing, count))
-                : finding_add(findings, row, model, i,
-                      "replica %s is missing %s of the %s of its primary %s: if it takes over, "
-                      "they are lost",
-                      finding_node_name(model, i).text, format_count(&missing, count),
-                      format_keys(&all, its->keys), finding_node_name(model, primary).text);
+        struct finding *finding = finding_add(findings, row, model, i,
+            "replica %s is missing %s of the %s of its primary %s: if it takes over, "
+            "they are lost",
+            finding_node_name(model, i).text, format_count(&missing, count),
+            format_keys(&all, its->keys), finding_node_name(model, primary).text);
         if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else
@@ -331,6 +326,24 @@ static void findings_find_incomplete(
 }
 
 /* This is what remains after an incomplete replica has taken over. */
+static void findings_advise_on_misplaced(
+    struct finding *finding, const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = model_find_id(model, &node->primary);
+    struct format own, its;
+    finding_advise(finding,
+        "run SAVE on both and copy their RDB files. Valkey misplaces writes after it has restarted "
+        "as a replica, so "
+        "find out which one did: %s has been up for %s, and %s for %s. If it was the primary, run "
+        "CLUSTER FAILOVER on the replica. Then overwrite the wrong node with %s rolling --at NODE "
+        "--full-sync NODE true",
+        finding->name, format_duration(&own, node->figures.uptime * 1000),
+        finding_node_name(model, primary).text,
+        format_duration(&its, model->nodes[primary]->figures.uptime * 1000),
+        finding_command(model, node).text);
+}
+
 static void findings_find_surplus(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -339,16 +352,14 @@ static void findings_find_surplus(
             continue;
         struct finding *finding =
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
-        if (model_surplus_keys(model, model->nodes[i]) > 0)
+        if (model_misplaced_keys(model, model->nodes[i]) > 0)
+            findings_advise_on_misplaced(finding, model, i);
+        else if (model_surplus_keys(model, model->nodes[i]) > 0)
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync "
                 "deletes these keys. If keys are missing, slotctl restore FILE --missing restores "
                 "them; if the primary can't store them, fail over to the "
-                "replica. If you don't need them, stop the replica and replace it%s",
-                model_node_may_misplace_keys(model->nodes[i])
-                    ? ". With several databases, they may also be keys that clients have deleted "
-                      "since the replica was restarted"
-                    : "");
+                "replica. If you don't need them, stop the replica and replace it");
         else
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync deletes such "

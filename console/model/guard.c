@@ -542,10 +542,8 @@ static bool guard_check_hand_over(
             "restart. Fix that first; slotctl check shows how",
             name.text);
     if (model_misplaced_keys(model, node) > 0)
-        return error_set(error,
-            "%s has applied writes to the wrong database, so they would be lost: run slotctl fix "
-            "replica-incomplete first",
-            name.text);
+        return error_set(error, "%s: slotctl check shows what to do",
+            recovery_describe_surplus(model, replica).text);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||
            error_set(error,

@@ -148,35 +148,25 @@ static const struct model_node *model_primary_to_compare(
                : NULL;
 }
 
-/* How many more keys `a` certainly has than `b` outside database 0. Either may have misplaced them:
- * `b` the writes that created them, or `a` those that deleted them. */
-static int64_t model_count_more_in_other_databases(
-    const struct model_node *a, const struct model_node *b)
+int64_t model_count_misplaced(const struct model_node *a, const struct model_node *b)
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
-    int64_t count = own->keys - own->first_database_keys - (its->keys - its->first_database_keys) -
-                    model_keys_in_doubt(own, its);
-    return (model_node_may_misplace_keys(a) || model_node_may_misplace_keys(b)) && count > 0 ? count
-                                                                                             : 0;
-}
-
-/* A misplaced write adds a key to database 0, whether or not the key existed in its own. */
-static int64_t model_misplaced_between(
-    const struct model_node *other, const struct model_node *node)
-{
-    const struct model_figures *its = &other->figures, *own = &node->figures;
-    if (!model_node_may_misplace_keys(node) || !model_node_has_databases(other) ||
-        model_count_more_in_other_databases(node, other) > 0)
+    if ((!model_node_may_misplace_keys(a) && !model_node_may_misplace_keys(b)) ||
+        (!model_node_has_databases(a) && !model_node_has_databases(b)) || own->replid[0] == '\0' ||
+        strcmp(own->replid, its->replid) != 0 || capacity_lacks_database(a, b) ||
+        capacity_lacks_database(b, a))
         return 0;
-    int64_t count =
-        own->first_database_keys - its->first_database_keys - model_keys_in_doubt(its, own);
+    int64_t first = own->first_database_keys - its->first_database_keys,
+            others = own->keys - its->keys - first;
+    int64_t count = (llabs(first) > llabs(others) ? llabs(first) : llabs(others)) -
+                    model_keys_in_doubt(own, its);
     return count > 0 ? count : 0;
 }
 
 int64_t model_misplaced_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return primary != NULL ? model_misplaced_between(primary, replica) : 0;
+    return primary != NULL ? model_count_misplaced(primary, replica) : 0;
 }
 
 /* A replica may be allowed to evict keys by itself. */
@@ -185,19 +175,22 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
     const struct model_node *primary = model_primary_to_compare(model, replica);
     if (primary == NULL || (replica->figures.evicted > 0 && !model_node_ignores_maxmemory(replica)))
         return 0;
-    int64_t missing = model_missing_between(&primary->figures, &replica->figures);
-    return missing > 0 ? missing : model_misplaced_keys(model, replica);
+    int64_t misplaced = model_count_misplaced(primary, replica);
+    if (misplaced > 0)
+        return replica->awaits_full_sync ? 0 : misplaced;
+    return model_missing_between(&primary->figures, &replica->figures);
 }
 
 /* A primary that has restarted has another replication ID. */
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    if (primary == NULL || strcmp(primary->figures.replid, replica->figures.replid) != 0 ||
-        model_misplaced_between(primary, replica) > 0)
+    if (primary == NULL || strcmp(primary->figures.replid, replica->figures.replid) != 0)
         return 0;
-    int64_t surplus = model_missing_between(&replica->figures, &primary->figures);
-    return surplus > 0 ? surplus : model_count_more_in_other_databases(replica, primary);
+    int64_t misplaced = model_count_misplaced(primary, replica);
+    if (misplaced > 0)
+        return replica->awaits_full_sync ? 0 : misplaced;
+    return model_missing_between(&replica->figures, &primary->figures);
 }
 
 bool model_has_surplus(const struct model *model, const struct model_node *replica)
@@ -224,12 +217,11 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
+    if (own->offset == its->offset && model_count_misplaced(a, b) > 0)
+        return own->uptime > its->uptime; /* the other has been restarted since */
     return own->replid[0] != '\0' && strcmp(own->replid, its->replid) == 0 &&
-           own->offset == its->offset &&
-           (model_misplaced_between(a, b) > 0 ||
-               (model_missing_between(own, its) > 0 &&
-                   own->keys - own->expires > its->keys - its->expires &&
-                   model_misplaced_between(b, a) == 0));
+           own->offset == its->offset && model_missing_between(own, its) > 0 &&
+           own->keys - own->expires > its->keys - its->expires;
 }
 
 /* A primary counts the syncs of all its replicas together, and each may need one. */
@@ -284,7 +276,7 @@ static bool model_is_better_replica(
     if (a->figures.link_up && model_node_has_skipped_writes(a) != model_node_has_skipped_writes(b))
         return model_node_has_skipped_writes(b);
     if (model_has_more_keys_at_same_offset(a, b) || model_has_more_keys_at_same_offset(b, a))
-        return a->figures.keys > b->figures.keys;
+        return model_has_more_keys_at_same_offset(a, b);
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);
     if (a_json != b_json)
         return a_json > b_json;

@@ -164,8 +164,11 @@ int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
 /* An upper bound on the keys created or deleted between these two answers of one shard. */
 int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b);
-/* In how many keys a replica with model_node_may_misplace_keys shows that. These count as missing,
- * and not as a surplus. */
+/* By how many keys the databases of two nodes with the same stream differ, if one of them may have
+ * misplaced writes (model_node_may_misplace_keys). The numbers don't show which one that was. */
+int64_t model_count_misplaced(const struct model_node *a, const struct model_node *b);
+/* The same for a replica and its primary. These keys count both as missing and as a surplus, so the
+ * replica is neither promoted nor overwritten. */
 int64_t model_misplaced_keys(const struct model *model, const struct model_node *replica);
 /* How many more keys this replica has than its primary, which has not deleted them in the stream.
  * 0: none, or not known. */

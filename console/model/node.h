@@ -238,6 +238,7 @@ struct model_node {
     int64_t slowest_poll_ms; /* since the last sample of PINGs */
     struct model_pings pings;
     bool no_failover;
+    bool awaits_full_sync; /* by this console, so any keys that it has misplaced don't matter */
 
     bool has_view;   /* it has answered CLUSTER NODES */
     int64_t view_at; /* client_now() of that */

@@ -371,6 +371,7 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
            recovery_copy_of(model, model->nodes[primary], node) != RECOVERY_NO_COPY &&
            (!recovery_has_same_history(node, model->nodes[replica]) ||
                node->figures.offset > model->nodes[replica]->figures.offset ||
+               model_count_misplaced(node, model->nodes[replica]) > 0 ||
                recovery_has_more(model, primary, other, replica));
 }
 

@@ -409,7 +409,8 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     if (node_integer(replica, "DBSIZE") == 0)
         cr_skip_test("this version of Valkey keeps the selected database");
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
-    expect_done("-p %d --yes fix replica-incomplete", port);
+    expect_done("-p %d --yes rolling --at %d --full-sync %d true", port, node_port(replica),
+        node_port(replica));
     node_expect(replica, "0", "DBSIZE");
     expect_done("-p %d --yes rolling --at %d true", port, node_port(replica));
     cr_expect(slotctl_printed("to the wrong database"), "%s", slotctl_output);
@@ -418,7 +419,7 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     node_expect(primary, "OK", "SET key newer");
     wait_until(20000, node_in_sync(replica, primary));
     save_and_restart(replica);
-    node_expect(primary, "OK", "SET other value");
+    node_expect(primary, "OK", "SET key newest");
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_in_sync(primary, replica));
@@ -427,7 +428,7 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
         "%s", slotctl_output);
     slotctl("-p %d --yes fix", port);
     node_expect(primary, "OK", "READONLY");
-    node_expect(primary, "value", "GET other");
+    node_expect(primary, "newest", "GET key");
 }
 
 /* Slot 0 has one small key in database 0, and 40 of 10 KB in database 3. */

@@ -1214,9 +1214,10 @@ Test(console_recovery, a_replica_that_has_misplaced_keys_is_not_preferred)
         "master_link_status:down\r\nmaster_link_down_since_seconds:0\r\n%s\r\n";
     fake_cluster_silence(model, 7001);
     for (int good = 7004; good <= 7005; good++) {
-        say(good, scratch_printf(replica, "db3:keys=200,expires=0"));
+        say(good, scratch_printf(replica, "uptime_in_seconds:900\r\ndb3:keys=200,expires=0"));
         say(7004 + 7005 - good,
-            scratch_printf(replica, "db0:keys=100,expires=0\r\ndb3:keys=100,expires=0"));
+            scratch_printf(replica,
+                "uptime_in_seconds:60\r\ndb0:keys=100,expires=0\r\ndb3:keys=201,expires=0"));
         cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).replica,
             fake_cluster_find(model, good));
     }
@@ -1432,6 +1433,15 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     heir->last_seen.slots = 0;
     say(7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, a restart and new keys");
+    come_back(restarted);
+    model->open = 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a slot is open");
+    heir = come_back(
+        "run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0");
+    heir->last_seen.unsaved_changes = 1;
+    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
+    heir->last_seen.slots = 0;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, and a restart from an old file");
     come_back(restarted)->last_seen.keys = 6;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
     come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
