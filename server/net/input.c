@@ -85,6 +85,7 @@ void input_shrink_waiting(struct connection *connection)
     if (input->len == 0 || input->len > INPUT_SIZE || input->capacity == input->len)
         return;
     input_fit_buffer(input);
+    input_exempt_backlog(connection, false);
     client_memory_update(&connection->session);
 }
 

@@ -362,10 +362,12 @@ static void pipeline_drop_executed(struct connection *connection)
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024, BLOCKED = SESSION_PARKED | SESSION_BLOCKS };
-    bool piles_up =
-        pipeline_is_blocked(connection) && (connection->session.flags & BLOCKED) != BLOCKED;
+    bool blocks = (connection->session.flags & BLOCKED) == BLOCKED;
+    bool piles_up = pipeline_is_blocked(connection) && !blocks;
     bool enough = piles_up && connection->input.len > ENOUGH &&
                   !(connection->waiting && connection->waits_to_block);
+    if (blocks) /* there is no limit, so the input counts, as in Redis */
+        temporary_set(&connection->backlog, 0);
     input_exempt_backlog(connection, piles_up);
     connection_set_reading(connection, !enough);
 }

@@ -353,6 +353,23 @@ Test(eviction, requests_that_many_clients_have_piled_up_evict_nothing, CASE_TEST
     cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
 }
 
+Test(eviction, the_exemption_of_piled_up_requests_ends_when_their_client_blocks, CASE_TEST)
+{
+    struct node *node = node_start("");
+    struct buffer requests = { 0 };
+    for (int i = 0; i < 900; i++)
+        buffer_printf(&requests, "SET k %01000d\r\n", 0);
+    buffer_printf(&requests, "BLPOP list 0\r\nSET k %02000d\r\n", 0);
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    struct raw *raw = raw_open(node_port(node));
+    raw_send(raw, requests.data, requests.len);
+    wait_until(20000, node_info_number(node, "mem_not_counted_for_evict") > 900000);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    wait_until(20000, node_info_number(node, "mem_not_counted_for_evict") < 500000);
+    raw_close(raw);
+    buffer_free(&requests);
+}
+
 /* Saves a key with this idle time or frequency on one node, and loads it on the other. */
 static void check_saved_usage(struct node *from, struct node *to, const char *policy,
     const char *option, int64_t value, const char *question)
