@@ -330,17 +330,15 @@ static void findings_advise_on_misplaced(
     struct finding *finding, const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
-    int primary = model_find_id(model, &node->primary);
-    struct format own, its;
     finding_advise(finding,
         "run SAVE on both and copy their RDB files. Valkey misplaces writes after it has restarted "
         "as a replica, so "
-        "find out which one did: %s has been up for %s, and %s for %s. If it was the primary, run "
-        "CLUSTER FAILOVER on the replica. Then overwrite the wrong node with %s rolling --at NODE "
-        "--full-sync NODE true",
-        finding->name, format_duration(&own, node->figures.uptime * 1000),
-        finding_node_name(model, primary).text,
-        format_duration(&its, model->nodes[primary]->figures.uptime * 1000),
+        "both can be wrong if both have. Compare INFO keyspace and recent writes: the right node "
+        "is the one that has them in the "
+        "database that clients used. If that is the replica, run CLUSTER FAILOVER on it. Then "
+        "overwrite the other node with "
+        "%s rolling --at NODE --full-sync NODE true. slotctl restore FILE --missing brings back "
+        "keys that only that node had",
         finding_command(model, node).text);
 }
 

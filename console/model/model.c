@@ -148,13 +148,19 @@ static const struct model_node *model_primary_to_compare(
                : NULL;
 }
 
+static bool model_may_have_evicted(const struct model_node *node)
+{
+    return node->replica && node->figures.memory_max > 0 &&
+           strcmp(node->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
+}
+
 int64_t model_count_misplaced(const struct model_node *a, const struct model_node *b)
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
     if ((!model_node_may_misplace_keys(a) && !model_node_may_misplace_keys(b)) ||
         (!model_node_has_databases(a) && !model_node_has_databases(b)) || own->replid[0] == '\0' ||
-        strcmp(own->replid, its->replid) != 0 || capacity_lacks_database(a, b) ||
-        capacity_lacks_database(b, a))
+        strcmp(own->replid, its->replid) != 0 || model_may_have_evicted(a) ||
+        model_may_have_evicted(b) || capacity_lacks_database(a, b) || capacity_lacks_database(b, a))
         return 0;
     int64_t first = own->first_database_keys - its->first_database_keys,
             others = own->keys - its->keys - first;

@@ -179,7 +179,8 @@ static enum recovery_copy recovery_copy_of(
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
     lacks |= recovery_is_behind(model, primary, replica);
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
-    lacks |= capacity_lacks_database(replica, primary);
+    lacks |=
+        capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;
     return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
 }
 

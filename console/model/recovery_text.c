@@ -35,8 +35,8 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
     int64_t count = model_surplus_keys(model, node);
     if (model_misplaced_keys(model, node) > 0)
         text_print(text.text, sizeof text.text,
-            "replica %s and its primary %s differ by at least %s, so one of them has applied "
-            "writes to the wrong database",
+            "replica %s and its primary %s differ by at least %s, probably because one of them has "
+            "applied writes to the wrong database",
             name.text, primary.text, format_keys(&keys, count));
     else if (count > 0)
         text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",

@@ -409,6 +409,8 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     if (node_integer(replica, "DBSIZE") == 0)
         cr_skip_test("this version of Valkey keeps the selected database");
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    expect_done("-p %d backup %s/backup", port, scratch_folder());
+    cr_expect(slotctl_printed("from primary"), "%s", slotctl_output);
     expect_done("-p %d --yes rolling --at %d --full-sync %d true", port, node_port(replica),
         node_port(replica));
     node_expect(replica, "0", "DBSIZE");
