@@ -43,11 +43,11 @@ struct connection {
     bool skipped;        /* this turn has parsed requests of it that could not run */
     bool resumed;        /* connection_want_run was called after this turn had parsed its input */
     struct event readable;
-    struct event *writable;   /* owned; NULL until the socket has been full, which is rare */
-    struct buffer input;      /* capacity 0 while it is empty: the memory is shared (input.h) */
-    struct temporary backlog; /* the exemption of `input` from maxmemory: input_exempt_backlog */
-    size_t consumed;          /* bytes of input whose requests have run */
-    size_t parsed;            /* bytes of input that have been parsed */
+    struct event *writable;     /* owned; NULL until the socket has been full, which is rare */
+    struct buffer input;        /* capacity 0 while it is empty: the memory is shared (input.h) */
+    struct temporary exemption; /* of `input` from maxmemory: see input_update_exemption */
+    size_t consumed;            /* bytes of input whose requests have run */
+    size_t parsed;              /* bytes of input that have been parsed */
     /* A reference to the former input, while the running request needs it: input_take_argument. */
     struct blob *taken;
     struct resp_reader reader;

@@ -56,13 +56,13 @@ void input_release_buffer(struct connection *connection)
     } else {
         buffer_free(input);
     }
-    temporary_set(&connection->backlog, 0);
+    temporary_set(&connection->exemption, 0);
 }
 
-void input_exempt_backlog(struct connection *connection, bool piles_up)
+void input_update_exemption(struct connection *connection, bool piles_up)
 {
-    if (piles_up || connection->backlog.bytes > 0)
-        temporary_set(&connection->backlog, connection->input.capacity);
+    if (piles_up || connection->exemption.bytes > 0)
+        temporary_set(&connection->exemption, connection->input.capacity);
 }
 
 static void input_fit_buffer(struct buffer *input)
@@ -85,7 +85,7 @@ void input_shrink_waiting(struct connection *connection)
     if (input->len == 0 || input->len > INPUT_SIZE || input->capacity == input->len)
         return;
     input_fit_buffer(input);
-    input_exempt_backlog(connection, false);
+    input_update_exemption(connection, false);
     client_memory_update(&connection->session);
 }
 
@@ -185,13 +185,13 @@ static struct iovec input_make_room(struct connection *connection)
     /* Otherwise a pipeline of requests of about 10 KB would be read one request at a time. */
     size_t least = input->capacity == INPUT_SIZE ? INPUT_SIZE * 3 / 4 : INPUT_SIZE / 4;
     bool needs_more = (room < least && !is_last_part) || (room < wanted && room < READ_MAX);
-    if (needs_more && connection->backlog.bytes > 0) /* the old and the new buffer */
-        temporary_set(&connection->backlog, 3 * input->capacity + wanted);
+    if (needs_more && connection->exemption.bytes > 0) /* the old and the new buffer */
+        temporary_set(&connection->exemption, 3 * input->capacity + wanted);
     if (needs_more && wanted > INPUT_SIZE)
         buffer_reserve_exactly(input, wanted + OPTIONS_SIZE);
     else if (needs_more)
         buffer_reserve(input, INPUT_SIZE);
-    input_exempt_backlog(connection, false);
+    input_update_exemption(connection, false);
     room = input->capacity - input->len;
     struct iovec next = { input->data + input->len, room < READ_MAX ? room : READ_MAX };
     if (input->capacity >= NEW_MEMORY_ALWAYS)

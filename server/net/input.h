@@ -18,7 +18,7 @@ enum { INPUT_TAKEN_MIN = 64 * 1024 };
 void input_read(struct worker *worker);
 /* Exempts the input from maxmemory if it is piling up, and keeps it so until it has been processed.
  * Redis leaves such requests in the socket, so they don't evict keys there either. */
-void input_exempt_backlog(struct connection *connection, bool piles_up);
+void input_update_exemption(struct connection *connection, bool piles_up);
 /* Returns the connection's buffer to the shared ones, when all of its input has been processed. */
 void input_release_buffer(struct connection *connection);
 /* If only a few bytes are left in the connection's buffer, frees the rest of it. They may move. */

@@ -367,8 +367,8 @@ static void pipeline_limit_input(struct connection *connection)
     bool enough = piles_up && connection->input.len > ENOUGH &&
                   !(connection->waiting && connection->waits_to_block);
     if (blocks) /* there is no limit, so the input counts, as in Redis */
-        temporary_set(&connection->backlog, 0);
-    input_exempt_backlog(connection, piles_up);
+        temporary_set(&connection->exemption, 0);
+    input_update_exemption(connection, piles_up);
     connection_set_reading(connection, !enough);
 }
 

@@ -46,8 +46,8 @@ enum session_flag {
     SESSION_GONE = 1 << 19, /* its client has disconnected, but a suspended request still uses it */
     SESSION_REDIRECTS = 1 << 20, /* CLIENT CAPA redirect: it follows -REDIRECT, see redirect.h */
     SESSION_SERVED = 1 << 21,    /* its unsent replies include a write of a blocking command */
-    SESSION_BLOCKS = 1 << 22, /* while it is parked: that may last forever, as with BLPOP or WAIT */
-    SESSION_IMPORT = 1 << 24, /* the source of a slot migration: see import_access.h */
+    SESSION_BLOCKS = 1 << 22,    /* it is parked by a blocking command, such as BLPOP or WAIT */
+    SESSION_IMPORT = 1 << 24,    /* the source of a slot migration: see import_access.h */
 };
 
 struct session {
