@@ -320,8 +320,8 @@ static void step_failover_on_movers(
     struct bytes clients;
     struct other other;
     struct slot_set slots;
-    for (bool is_listed = error == NULL && reply_text(reply, &clients);
-         is_listed && step_others_next(&clients, &other);) {
+    bool is_listed = error == NULL && reply_text(reply, &clients);
+    while (is_listed && step_others_next(&clients, &other)) {
         if (step_others_is_foreign_move(&other) && step_others_gives(&other, &slots)) {
             step_failover_fail(operation,
                 "another slotctl is moving slots from the primary, and Redis can crash if it hands "

@@ -86,8 +86,8 @@ static void step_check_on_clients(
 {
     struct bytes clients;
     struct other other;
-    for (bool is_listed = error == NULL && reply_text(reply, &clients);
-         is_listed && step_others_next(&clients, &other);) {
+    bool is_listed = error == NULL && reply_text(reply, &clients);
+    while (is_listed && step_others_next(&clients, &other)) {
         if (step_others_hands_over(&other)) {
             step_check_refuse(operation, node, "is failing over");
             return;

@@ -270,13 +270,14 @@ static int nodes_conf_replace(
     struct nodes_conf *conf, struct bytes text, bool sync, struct error *error)
 {
     int fd = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    if (fd < 0 || !nodes_conf_write(fd, text) || (sync && fsync(fd) != 0) ||
+    if (fd < 0) {
+        int code = errno;
+        error_set(error, "cannot create %s: %s", conf->temporary, strerror(code));
+        return code;
+    }
+    if (!nodes_conf_write(fd, text) || (sync && fsync(fd) != 0) ||
         flock(fd, LOCK_EX | LOCK_NB) != 0 || rename(conf->temporary, conf->path) != 0) {
         int code = errno;
-        if (fd < 0) {
-            error_set(error, "cannot create %s: %s", conf->temporary, strerror(code));
-            return code;
-        }
         error_set(
             error, "cannot save the cluster configuration file %s: %s", conf->path, strerror(code));
         unlink(conf->temporary);

@@ -326,8 +326,9 @@ static bool shutdown_check_aof(const struct shutdown *now)
 {
     if (shutdown_is_aof_incomplete())
         return shutdown_goes_on_after(now, "Writing initial AOF, can't exit");
-    return !(shutdown_is_aof_failing(now) ||
-               (shutdown_is_aof_behind() && !shutdown_has_time_for_aof(now))) ||
+    bool lacks_writes = shutdown_is_aof_failing(now) ||
+                        (shutdown_is_aof_behind() && !shutdown_has_time_for_aof(now));
+    return !lacks_writes ||
            shutdown_goes_on_after(now,
                "The append-only file lacks the latest writes, because its disk is failing or slow");
 }

@@ -177,6 +177,18 @@ Test(full_disk, replica_is_synced_when_there_is_room)
     node_expect(replica, "new", "GET k");
 }
 
+/* The disk fills up when the replica is in sync, and has a complete append-only file. */
+static struct node *start_replica_and_fill_disk(
+    struct node *primary, const char *disk, const char *config)
+{
+    struct node *replica = node_start("dir %s\nappendonly yes\n%s", disk, config);
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    small_disk_fill(disk);
+    return replica;
+}
+
 /* The primary keeps writing. What the replica's file lacks must not fill its memory, and is in
  * the file when there is room. */
 Test(full_disk, replica_keeps_little_in_memory, VARIANT_TEST)
@@ -185,11 +197,7 @@ Test(full_disk, replica_keeps_little_in_memory, VARIANT_TEST)
         cr_skip_test("redis-server exits, or keeps everything");
     const char *disk = small_disk_mount(2048), *value = scratch_printf("%1000000s", "x");
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");
-    struct node *replica = node_start("dir %s\nappendonly yes\n", disk);
-    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
-    wait_until(20000, node_in_sync(replica, primary));
-    node_wait_aof_rewrite(replica);
-    small_disk_fill(disk);
+    struct node *replica = start_replica_and_fill_disk(primary, disk, "");
     for (int i = 0; i < 200; i++)
         node_expect(primary, "OK", "SET k %s", value);
     wait_until(20000, node_in_sync(replica, primary));
@@ -226,11 +234,7 @@ Test(full_disk, a_replica_does_not_shut_down_without_the_writes_that_it_has_conf
         cr_skip_test("redis-server exits when its disk is full");
     const char *disk = small_disk_mount(2048);
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");
-    struct node *replica = node_start("dir %s\nappendonly yes\nshutdown-timeout 1\n", disk);
-    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
-    wait_until(20000, node_in_sync(replica, primary));
-    node_wait_aof_rewrite(replica);
-    small_disk_fill(disk);
+    struct node *replica = start_replica_and_fill_disk(primary, disk, "shutdown-timeout 1\n");
     node_expect(primary, "OK", "SET k %s", scratch_printf("%100000s", "x"));
     wait_until(20000, node_info_is(replica, "aof_last_write_status", "err"));
     node_expect(replica, "-ERR Errors trying to SHUTDOWN*", "SHUTDOWN");
