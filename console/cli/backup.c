@@ -205,8 +205,8 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
                 replica_json_describe_only_copy(model, i).text, finding_node_name(model, i).text);
         if (recovery_may_have_more(model, i))
             cli_announce(backup->cli,
-                "warning: replica %s may have writes that its primary lacks, which won't be in "
-                "this backup: see slotctl check",
+                "warning: replica %s may have writes that its primary lacks; this backup won't "
+                "include them. See slotctl check",
                 finding_node_name(model, i).text);
     }
     return true;

@@ -449,8 +449,8 @@ void import_find_databases(struct import *import)
         if (!database->missing || database->keys == 0)
             continue;
         error_set(&error,
-            "the source now has keys in database %llu, which not every node of this cluster has "
-            "(cluster-databases)",
+            "the source now has keys in database %llu, but some nodes of this cluster lack that "
+            "database (cluster-databases)",
             (unsigned long long)database->number);
         import_keep_failure(import, error.text);
     }

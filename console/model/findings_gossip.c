@@ -22,7 +22,8 @@ static bool findings_is_open_slot(const struct finding *finding)
     return strcmp(finding->row->name, "slots-open") == 0;
 }
 
-/* An open slot can, if its node has missed a failover. But it may itself be an effect. */
+/* Whether the finding can explain cluster_state:fail. An open slot can, because its node may have
+ * missed a failover, unless another finding has caused it. */
 static bool findings_may_stop_cluster(const struct finding *finding)
 {
     return !findings_is_open_slot(finding) || finding->cause == NULL;

@@ -331,14 +331,12 @@ static void findings_advise_on_misplaced(
 {
     const struct model_node *node = model->nodes[replica];
     finding_advise(finding,
-        "run SAVE on both and copy their RDB files. Valkey misplaces writes after it has restarted "
-        "as a replica, so "
-        "both can be wrong if both have. Compare INFO keyspace and recent writes: the right node "
-        "is the one that has them in the "
-        "database that clients used. If that is the replica, run CLUSTER FAILOVER on it. Then "
-        "overwrite the other node with "
-        "%s rolling --at NODE --full-sync NODE true. slotctl restore FILE --missing brings back "
-        "keys that only that node had",
+        "run SAVE on both nodes and copy their RDB files. A Valkey replica can write to the wrong "
+        "database after a restart, so if both nodes were restarted, both may be wrong. Use INFO "
+        "keyspace to find out which node has the recent writes in the correct database. If it is "
+        "the replica, run CLUSTER FAILOVER on it. Then resynchronize the other node: %s rolling "
+        "--at NODE --full-sync NODE true. If keys are missing afterwards, slotctl restore FILE "
+        "--missing restores them from the RDB file of that node",
         finding_command(model, node).text);
 }
 

@@ -79,7 +79,7 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 struct model_figures {
     int64_t keys, expires;   /* of all databases */
     int64_t average_ttl;     /* ms, of the keys with an expiry; 0: not known */
-    int64_t expiring_hashes; /* with fields that expire, and that take the key with them */
+    int64_t expiring_hashes; /* hashes with expiring fields; the key goes with its last field */
     int64_t expired;         /* keys, since its start */
     int64_t loaded_expired;  /* keys of the last RDB file that it has read */
     int64_t keys_margin;     /* by this much, `keys` may differ from the count at `offset` */
@@ -238,7 +238,7 @@ struct model_node {
     int64_t slowest_poll_ms; /* since the last sample of PINGs */
     struct model_pings pings;
     bool no_failover;
-    bool awaits_full_sync; /* by this console, so any keys that it has misplaced don't matter */
+    bool awaits_full_sync; /* rolling will resynchronize it, so its misplaced keys are ignored */
 
     bool has_view;   /* it has answered CLUSTER NODES */
     int64_t view_at; /* client_now() of that */

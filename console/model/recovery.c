@@ -90,8 +90,8 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
     return 2 * keys < recovery_count_unexpired(&known, age);
 }
 
-/* A file has the previous replication ID of the process that was seen if that process never saved.
- * PINGs and expiries are no unsaved changes, but a save may have been in progress. */
+/* If the process that was seen never saved, the RDB file has that process's master_replid2. PINGs
+ * and expirations advance the offset without counting as unsaved changes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {

@@ -77,8 +77,8 @@ int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms)
 /* Whether these are fewer than half of the unexpired keys that the lost node had when it was last
  * seen. */
 bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys);
-/* How many bytes of the replication stream that was seen the node lacks, because it has loaded an
- * older RDB file. 0: none, or not known, or they may contain no write. */
+/* How many bytes of the replication stream the node has lost by loading an RDB file that is older
+ * than `seen`. Returns 0 if that is unknown, or if these bytes may contain no writes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are

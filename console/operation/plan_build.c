@@ -678,9 +678,8 @@ bool plan_check_redis_leftovers(
                 "%s has a copy of slot %u that may be outdated. Merge or discard it before you "
                 "move keys to that node; slotctl check shows how%s",
                 finding_node_name(model, target).text, s,
-                merged != NULL
-                    ? ". To merge both copies, give the slots of both to slotctl fix --merge"
-                    : "");
+                merged != NULL ? ". To merge both copies, run slotctl fix --merge with both slots"
+                               : "");
     return true;
 }
 
