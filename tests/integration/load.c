@@ -215,17 +215,30 @@ static void stop_loads(void)
 
 /* ---- Comparing ---- */
 
-/* Compares the groups of a stream: their last IDs, and how many entries are pending. */
-static bool same_groups(struct client *a, struct client *b, const redisReply *key)
+/* Returns what the node stores about the groups of a stream: their last IDs, and how many entries
+ * were read and are pending. The lag is left out: it is computed on request, and Redis 7.0 includes
+ * entries in it that were deleted before the group read them. */
+static const char *describe_groups(struct client *client, const redisReply *key)
 {
-    redisReply *there = client_command(a, "XINFO GROUPS %b", key->str, key->len);
-    const char *text = scratch_printf("%s", reply_text(there));
-    freeReplyObject(there);
-    redisReply *here = client_command(b, "XINFO GROUPS %b", key->str, key->len);
-    bool same = strcmp(text, reply_text(here)) == 0;
-    cr_expect(same, "the groups of %s are\n%s\nand\n%s", key->str, text, reply_text(here));
-    freeReplyObject(here);
-    return same;
+    const char *text = "";
+    redisReply *groups = client_command(client, "XINFO GROUPS %b", key->str, key->len);
+    for (size_t i = 0; i < groups->elements; i++) {
+        redisReply **fields = groups->element[i]->element;
+        for (size_t at = 0; at + 1 < groups->element[i]->elements; at += 2)
+            if (strcmp(fields[at]->str, "lag") != 0)
+                text =
+                    scratch_printf("%s %s=%s", text, fields[at]->str, reply_text(fields[at + 1]));
+    }
+    freeReplyObject(groups);
+    return text;
+}
+
+static void expect_same_groups(struct node *a, struct node *b, const redisReply *key)
+{
+    const char *one = describe_groups(node_client(a), key);
+    const char *other = describe_groups(node_client(b), key);
+    cr_expect_str_eq(one, other, "the groups of %s differ; port %d:%s; port %d:%s", key->str,
+        node_port(a), one, node_port(b), other);
 }
 
 /* Waits until no key and no field expires within the next minute: one that expired during the
@@ -257,7 +270,7 @@ static void expect_same(struct node *a, struct node *b, bool groups)
             client_integer(other, "PEXPIRETIME %b", key->str, key->len), "%s has another expiry",
             key->str);
         if (groups && strcmp(client_text(one, "TYPE %b", key->str, key->len), "stream") == 0)
-            same_groups(one, other, key);
+            expect_same_groups(a, b, key);
         if (groups) /* also when fields expire */
             cr_expect_str_eq(client_text(one, "DEBUG DIGEST-VALUE %b", key->str, key->len),
                 client_text(other, "DEBUG DIGEST-VALUE %b", key->str, key->len),
@@ -276,7 +289,7 @@ static struct node *start_replica(struct node *primary, const char *program)
 
 /* Four replicas: one from the start, one behind it, one that comes later, and a redis-server. Their
  * connections are closed several times. redis-server does not replicate everything about groups
- * (how many entries were read, new consumers), so these are compared only between nodes of
+ * (how many entries were read, new consumers), so these are compared only if the primary is
  * slotd. */
 static void run_replicas(const char *program)
 {
