@@ -9,6 +9,7 @@
 #include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
+#include "console/cli/cli_progress.h"
 #include "console/cli/cli_route.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -24,6 +25,7 @@ enum {
     ANSWER_MS = 60000,                    /* timeout for an answer, plus one second per: */
     BYTES_PER_SECOND = 10 * 1024 * 1024,
     SHOWN_NAME_MAX = 60,
+    LISTED_MAX = 100000, /* refused keys */
     ARGUMENTS_MAX = 8,
     FAILOVERS_MAX = 5,
     BULK_LIMIT = 512 * 1024 * 1024,   /* the default of proto-max-bulk-len */
@@ -56,6 +58,31 @@ void cli_key_list_add(struct cli_key_list *list, struct bytes name)
         snprintf(list->names + len, sizeof list->names - len, ", ...");
     }
     list->count++;
+    buffer_free(&shown);
+}
+
+void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigned database,
+    struct bytes name, const char *why)
+{
+    struct buffer shown = { 0 };
+    struct format count;
+    char where[32] = "";
+    cli_key_list_add(list, name);
+    if (list->count > LISTED_MAX)
+        return;
+    words_quote(&shown, name);
+    if (database != 0)
+        text_print(where, sizeof where, " in database %u", database);
+    cli_progress_end(cli);
+    cli_print(cli, "refused: %.*s%s: %s\n", (int)shown.len, shown.data, where, why);
+    if (json_object_get(cli->document, "refused_keys") == NULL)
+        cli_set(cli, "refused_keys", json_array());
+    json_array_append_new(json_object_get(cli->document, "refused_keys"),
+        json_pack("{s:s%, s:i, s:s}", "key", shown.data, shown.len, "database", (int)database,
+            "reason", why));
+    if (list->count == LISTED_MAX)
+        cli_print(
+            cli, "only the first %s refused keys are listed\n", format_count(&count, LISTED_MAX));
     buffer_free(&shown);
 }
 
@@ -133,14 +160,16 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     struct cli_keys *keys = request->keys;
     char where[ADDRESS_TEXT_MAX];
     struct error error;
-    cli_key_list_add(&keys->refused, buffer_bytes(&request->name));
+    const char *type = rdb_type_name((uint8_t)request->payload.data[0]);
+    error_set(&error, "%.*s (%s)", BYTES_SHOWN(why, 120), type);
+    cli_keys_report_refused(
+        keys->cli, &keys->refused, request->database, buffer_bytes(&request->name), error.text);
     if (keys->refusal[0] != '\0')
         return;
     address_format(where, &request->owner);
     bool has_reason = reply_bad_format_reason(why).len > 0;
     error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
-        rdb_type_name((uint8_t)request->payload.data[0]),
-        has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
+        type, has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
         BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
 }
@@ -226,10 +255,11 @@ uint64_t cli_keys_find_largest(struct cli *cli)
     return bulk < query ? bulk : query;
 }
 
-void cli_keys_refuse_large(struct cli_keys *keys, struct bytes name, uint64_t largest)
+void cli_keys_refuse_large(
+    struct cli_keys *keys, unsigned database, struct bytes name, uint64_t largest)
 {
     struct format size;
-    cli_key_list_add(&keys->refused, name);
+    cli_keys_report_refused(keys->cli, &keys->refused, database, name, CLI_KEYS_TOO_LARGE);
     if (keys->refusal[0] == '\0')
         text_print(keys->refusal, sizeof keys->refusal,
             "the value of %.70s is larger than the %s that the nodes accept; raise "

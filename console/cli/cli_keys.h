@@ -16,6 +16,18 @@ struct cli_key_list {
 };
 void cli_key_list_add(struct cli_key_list *list, struct bytes name);
 
+#define CLI_KEYS_TOO_LARGE "the value is larger than the nodes accept"
+#define CLI_KEYS_REFUSED_FIELD                                                                     \
+    {                                                                                              \
+        "refused_keys",                                                                            \
+            "the first 100,000 keys that were rejected or too large, if there are any: "           \
+            "key (quoted as in redis-cli), database, reason"                                       \
+    }
+/* Adds a key that can't be written to the list, and prints it with the reason, which must be valid
+ * UTF-8 without control characters. database: the one in this cluster. */
+void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigned database,
+    struct bytes name, const char *why);
+
 struct cli_keys {
     struct cli *cli;
     bool replace;                    /* overwrite existing keys; may change */
@@ -49,7 +61,8 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
  * larger one. */
 uint64_t cli_keys_find_largest(struct cli *cli);
 /* Counts a key with such a payload as refused. */
-void cli_keys_refuse_large(struct cli_keys *keys, struct bytes name, uint64_t largest);
+void cli_keys_refuse_large(
+    struct cli_keys *keys, unsigned database, struct bytes name, uint64_t largest);
 /* Deletes the key, and counts it as written. */
 bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Adds the key to `existing` if it exists. */

@@ -38,7 +38,7 @@ static void import_write_value(struct import *import, const struct import_key *k
 {
     struct buffer payload = { 0 };
     if (key->value->len > import->largest) {
-        cli_keys_refuse_large(import->written, key->name, import->largest);
+        cli_keys_refuse_large(import->written, import->from.target, key->name, import->largest);
         return;
     }
     buffer_append(&payload, key->value->str, key->value->len);
@@ -458,6 +458,7 @@ static const struct cli_field import_fields[] = {
     { "existing", "keys that already existed and were not copied" },
     { "refused",
         "keys that this cluster rejected; with --follow, a key counts again when it has changed" },
+    CLI_KEYS_REFUSED_FIELD,
     { "stale", "true if the source is a replica that isn't connected to its primary" },
     { "functions", "function libraries" },
     { "changes", "with --follow: how many times a changed key was copied again, or deleted" },

@@ -398,6 +398,7 @@ static const struct cli_field restore_fields[] = {
                   "have changed since" },
     { "refused", "keys that the cluster rejected" },
     { "too_large", "keys whose values are larger than the nodes accept" },
+    CLI_KEYS_REFUSED_FIELD,
     CLI_ROOM_FIELD,
     { 0 },
 };

@@ -101,7 +101,8 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
     if (!wanted)
         return true;
     if (len > restore->largest) {
-        cli_key_list_add(&restore->too_large, key->name);
+        cli_keys_report_refused(
+            restore->cli, &restore->too_large, database, key->name, CLI_KEYS_TOO_LARGE);
         return true;
     }
     memory = rdb_skip_memory(&input->reader) - memory + key->name.len;

@@ -141,6 +141,16 @@ static void import_keys(void)
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(older), node_address(old)), 1);
     cr_expect(slotctl_printed("1 key refused: hash"), "%s", slotctl_output);
     node_expect(older, "200", "DBSIZE");
+
+    /* The error has room for only a few names, but all are listed before it. */
+    for (int i = 0; i < 100; i++)
+        node_expect(old, "1", "HSETEX expiring:%d EX 1000 FIELDS 1 field value", i);
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(older), node_address(old)), 1);
+    for (int i = 0; i < 100; i++)
+        cr_assert(
+            slotctl_printed(scratch_printf("refused: expiring:%d: ERR ", i)), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes --json import %s", node_port(older), node_address(old)), 1);
+    cr_expect(slotctl_printed("\"key\": \"expiring:99\""), "%s", slotctl_output);
 }
 
 /* With a hash whose fields expire, which older servers don't have, and a stream, which
