@@ -403,6 +403,10 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     struct format lost, keys, age;
     int64_t unseen = model_last_seen_age(model, owner), uptime = node->figures.uptime * 1000;
     bool restarted = owner == node || (seen->is_replica && uptime <= unseen);
+    /* A successor that has started in the meantime may have had the keys when it took over. */
+    const char *cause = restarted          ? "was restarted"
+                        : uptime <= unseen ? "took over or was restarted"
+                                           : "took over";
     unseen -= restarted ? uptime : 0;
     bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
@@ -415,8 +419,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
         format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
         format_keys(&keys, seen->keys), certain ? "" : doubt, finding_node_name(model, index).text,
-        restarted ? "was restarted" : "took over",
-        format_duration(&age, unseen > 1000 ? unseen : 1000));
+        cause, format_duration(&age, unseen > 1000 ? unseen : 1000));
     return LOST_KEYS_LOST;
 }
 

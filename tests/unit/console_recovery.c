@@ -1484,9 +1484,12 @@ Test(console_recovery, keys_from_an_append_only_file_that_was_disabled_are_not_l
 Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
 {
     struct model_event loss;
-    take_over("run_id:b");
+    take_over("run_id:b\r\nuptime_in_seconds:1000");
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect_not_null(strstr(loss.text, "7001 took over without them"), "%s", loss.text);
+    take_over("run_id:b");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "7001 took over or was restarted"), "%s", loss.text);
     take_over("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:101");
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL before or after a failover");
     take_over("run_id:b");
