@@ -25,7 +25,6 @@
 enum {
     SILENCE_MS = 60000,            /* give up on a node that is silent for this long */
     SYNC_BYTES = 32 * 1024 * 1024, /* written between two syncs to the disk */
-    BEHIND_MAX = 1 << 20,          /* bytes that a replica in sync may be behind its primary */
     CATCH_UP_MS = 2000, /* how long replicas get to reach the offsets of their primaries */
     ATTEMPTS = 3,
     CHECK_KEYS = 1000, /* read between two clock checks */
@@ -111,7 +110,7 @@ static int backup_choose_source(const struct backup *backup, const struct model 
     const struct model_node *replica = model->nodes[recovery.replica];
     bool synced = replica->health == MODEL_UP && replica->figures.link_up && !replica->syncs &&
                   strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
-                  replica->lag >= 0 && replica->lag < BEHIND_MAX &&
+                  replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
                   backup_has_caught_up(backup, replica) &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
                   !replica->figures.has_rejected;

@@ -15,7 +15,6 @@ enum {
     INCOMPLETE_MS = 1500, /* FLUSHALL may run between the polls of the two nodes */
     BEHIND_MS = 5000,     /* smaller or shorter-lived lags are no cause for concern */
     RESYNCS = 3,          /* full syncs within two windows, not counting each new replica's first */
-    BEHIND_BYTES = 1 << 20,
 };
 
 static unsigned findings_count_replicas(const struct model *model, const struct model_shard *shard)
@@ -273,7 +272,8 @@ static void findings_find_behind(
         bool linked = node->figures_at == 0 || node->figures.link_up; /* its primary reports too */
         int64_t ms = findings_lag_time(model, node);
         struct format time = { "" };
-        if (!node->replica || !linked || node->lag < BEHIND_BYTES || (ms >= 0 && ms < BEHIND_MS))
+        if (!node->replica || !linked || node->lag < MODEL_FAR_BEHIND_BYTES ||
+            (ms >= 0 && ms < BEHIND_MS))
             continue;
         bool grows = node->lag_earlier >= 0 && node->lag > node->lag_earlier;
         if (ms >= 0)

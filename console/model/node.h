@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 enum {
+    MODEL_FAR_BEHIND_BYTES = 1 << 20, /* a replica with a smaller lag counts as in sync */
     MODEL_HISTORY = 120,
     MODEL_VERSION_MAX = 48,
     MODEL_DATABASES_MAX = 64,                  /* databases with keys, per node */

@@ -10,7 +10,7 @@
 
 /* An idle primary adds PINGs to its replication stream. */
 enum { PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 };
-enum { FAR_BEHIND_BYTES = 1024 * 1024, FAR_BEHIND_KEYS = 100 };
+enum { FAR_BEHIND_KEYS = 100 };
 
 /* --- what a node has --- */
 
@@ -116,7 +116,7 @@ static bool recovery_is_far_behind(
     const struct model_node *primary, const struct model_node *replica)
 {
     int64_t missing = primary->figures.keys - replica->figures.keys;
-    return replica->lag >= FAR_BEHIND_BYTES ||
+    return replica->lag >= MODEL_FAR_BEHIND_BYTES ||
            (replica->lag > 0 && missing > FAR_BEHIND_KEYS && missing > primary->figures.keys / 10);
 }
 
