@@ -79,15 +79,18 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
 }
 
 /* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
- * Otherwise both would ask for votes at about the same time, and could split them. */
+ * Otherwise both would ask for votes at about the same time, and could split them. After a start,
+ * a sibling's offset is unknown until its first message, and may well be the higher one. */
 static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset)
 {
     unsigned rank = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        bool wins_tie = node->offset == offset && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
-                        strcmp(node->id.text, cluster->myself->id.text) < 0;
-        rank += election_is_sibling(cluster, node) && (node->offset > offset || wins_tie);
+        bool wins_tie =
+            node->offset == offset && strcmp(node->id.text, cluster->myself->id.text) < 0;
+        bool goes_first =
+            (wins_tie || node->offset_time == 0) && !node_has(node, NODE_FAIL | NODE_PFAIL);
+        rank += election_is_sibling(cluster, node) && (node->offset > offset || goes_first);
     }
     return rank;
 }

@@ -54,7 +54,7 @@ struct cluster_node {
     int64_t defended_time; /* when this node last took a new epoch to keep them */
     int64_t disputed_time; /* when it last claimed a slot of this node, with too old an epoch */
     uint64_t offset;       /* replication offset in its last message */
-    int64_t offset_time;
+    int64_t offset_time;   /* when that arrived; 0: there was none since the start */
     int64_t created;       /* when it was added to the table */
     int64_t ping_sent;     /* time of the PING that waits for its PONG; 0: none */
     int64_t pong_received; /* time of the last PONG, or of another sign of life */

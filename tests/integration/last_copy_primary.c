@@ -459,6 +459,25 @@ Test(last_copy_primary, one_of_several_replicas_replaces_an_empty_primary, CASE_
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* A replica that has just started doesn't know yet that its sibling has more. */
+Test(last_copy_primary, restarted_replica_ranks_itself_below_a_silent_sibling, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[3],
+                *sibling = cluster->nodes[4];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(outdated, primary) && node_in_sync(sibling, primary));
+    node_expect(outdated, "OK", "SAVE");
+    node_kill(outdated);
+    node_pause(sibling);
+    node_kill(primary);
+    node_restart(primary);
+    node_restart(outdated);
+    wait_until(20000, node_log_has(outdated, "Start of election delayed"));
+    cr_expect(node_log_has(outdated, "(rank #1,"), "%s", node_log(outdated));
+    wait_until(20000, node_has_role(outdated, "master"));
+}
+
 /* However many keys the primary has by then. */
 Test(last_copy_primary, replica_keeps_its_data_while_clients_write_to_an_empty_primary)
 {
