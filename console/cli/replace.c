@@ -241,6 +241,12 @@ static int replace_check(struct replacement *replacement)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {
         const struct model *model = replacement->cli->model;
+        const struct model_node *old = model->nodes[request.node];
+        if (old->slot_count > 0 && model_node_is_lost(old))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s doesn't answer, so its replica can't synchronize with it. First restore its "
+                "slots as slotctl check advises",
+                finding_node_name(model, request.node).text);
         struct finding_text risk =
             replica_json_describe(model, model_find_address(model, &replacement->address),
                 model_find_id(model, &replacement->old));
