@@ -17,8 +17,7 @@ static int majority_find_outdated(const struct model *model, int primary)
     if (elected == MODEL_NOBODY)
         return MODEL_NOBODY;
     struct recovery recovery = recovery_find(model, primary, elected);
-    bool loses = !recovery.is_harmless &&
-                 (recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts);
+    bool loses = recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts;
     if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
         loses = !model_node_is_slotd(model->nodes[elected]) &&
                 (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);

@@ -38,6 +38,17 @@ enum recovery_disk recovery_disk_of(const struct model_node *node)
                                                                      : RECOVERY_DISK_OLD;
 }
 
+/* A node that doesn't save by itself may still have an RDB file: the one that it has loaded, or one
+ * from SHUTDOWN SAVE, which no poll can see. That matters if the replica lacks data. */
+static enum recovery_disk recovery_disk_beside(
+    const struct model_node *primary, enum recovery_copy copy)
+{
+    enum recovery_disk disk = recovery_disk_of(primary);
+    bool may_have_more =
+        copy == RECOVERY_OLD_COPY || (copy == RECOVERY_NO_COPY && primary->figures.loaded_keys > 0);
+    return disk == RECOVERY_DISK_EMPTY && may_have_more ? RECOVERY_DISK_OLD : disk;
+}
+
 bool recovery_may_have_data(const struct model *model, const struct model_node *replica)
 {
     return !model_has_other_data(model, replica) &&
@@ -391,7 +402,6 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
                                                                           primary, replicas, count),
         .lost_replica = MODEL_NOBODY,
         .rival = MODEL_NOBODY,
-        .disk = recovery_disk_of(node),
         .has_ended = node->contact == MODEL_PORT_CLOSED &&
                      !takeover_is_heard(model, node, model->merged_wall),
         .has_votes = takeover_can_be_elected(model, node) };
@@ -410,7 +420,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
                                          recovery_is_disconnected_early(model, node, successor);
         recovery.file_may_be_newer =
-            recovery.is_disconnected_early && recovery.disk != RECOVERY_DISK_EMPTY &&
+            recovery.is_disconnected_early &&
             (recovery_last_known(node).replid[0] == '\0' || recovery_has_followed(node, successor));
         bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
@@ -430,6 +440,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             recovery.rival = replicas[r];
     if (recovery.rival != MODEL_NOBODY && model->nodes[recovery.rival]->figures_at == 0)
         recovery.copy = RECOVERY_OLD_COPY;
+    recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
@@ -440,7 +451,6 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.disk == RECOVERY_DISK_EMPTY;
     recovery.needs_consent =
         recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&
-        !recovery.is_harmless &&
         (model_node_is_lost(node) || !recovery_is_last_copy(model, recovery.replica));
     return recovery;
 }

@@ -19,7 +19,7 @@ enum recovery_copy {
 /* What the primary has when it is started again. */
 enum recovery_disk {
     RECOVERY_DISK_EMPTY,
-    RECOVERY_DISK_OLD,     /* its last RDB file */
+    RECOVERY_DISK_OLD,     /* its last RDB file, if it has one */
     RECOVERY_DISK_UNKNOWN, /* its directives were never read, or see MODEL_AOF_UNCERTAIN */
     RECOVERY_DISK_FULL,    /* its append-only file, whose end a power failure may have cut off */
 };
@@ -38,8 +38,8 @@ struct recovery {
     int rival;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
-    /* The primary may since have saved all that such a replica has, and more: it has files, and
-     * isn't known to have restarted. */
+    /* The primary may since have saved all that such a replica has, and more: it isn't
+     * known to have restarted. */
     bool file_may_be_newer;
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */

@@ -367,8 +367,9 @@ static void recovery_advise_start(const struct model *model, int primary,
             recovery_describe_copy(model, primary, recovery).text);
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
-            "start %s again to serve these slots. Its keys are lost: it saves nothing to disk, and "
-            "no other node has them%s%s",
+            "start %s again to serve these slots. Its keys are lost, unless SHUTDOWN SAVE has "
+            "written "
+            "an RDB file: it saves nothing to disk by itself, and no other node has them%s%s",
             name.text, copy.text, recovery_describe_leftovers(model, primary).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
         text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
@@ -376,7 +377,7 @@ static void recovery_advise_start(const struct model *model, int primary,
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
-            "come back empty%s%s%s",
+            "come back empty (if it has an RDB file anyway, copy that first)%s%s%s",
             recovery_describe_start(model, recovery->lost_replica).text, name.text,
             others.text[0] != '\0' ? ". Before you start " : "", others.text,
             others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
@@ -400,8 +401,12 @@ static struct finding_text recovery_reason(
     const struct model_figures *figures = &primary->figures;
     struct finding_text text;
     struct format age, changes;
-    if (recovery->disk == RECOVERY_DISK_EMPTY)
+    if (recovery->disk == RECOVERY_DISK_EMPTY && figures->loaded_keys <= 0)
         return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
+    if (recovery_disk_of(primary) == RECOVERY_DISK_EMPTY)
+        return (struct finding_text){
+            "doesn't save its data by itself, so it would come back empty or with its last RDB file"
+        };
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         return (struct finding_text){ "may come back without its data" };
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
@@ -461,9 +466,10 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             replica.text, name.text);
     if (recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
-            "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
+            "copy the RDB file of %s%s (slotctl restore FILE --missing can later restore keys that "
             "%s lacks%s), and ",
-            name.text, replica.text,
+            name.text, recovery_saves_nothing(model->nodes[primary]) ? ", if it has one" : "",
+            replica.text,
             recovery->copy == RECOVERY_OLD_COPY && !recovery->file_may_be_newer
                 ? "; use --replace if the file has newer values"
                 : "");

@@ -58,7 +58,8 @@ static const char *const servers[] = { "slotd_version:0.1.0", "redis_version:8.0
 static const struct disk {
     const char *save, *appendonly;
     int keys;
-} disks[] = { { "", "no", 0 }, { "3600 1", "no", FILE_KEYS }, { "", "yes", ALL } };
+} disks[] = { { "", "no", 0 }, { "3600 1", "no", FILE_KEYS }, { "", "yes", ALL },
+    { "", "no", FILE_KEYS } /* after SHUTDOWN SAVE */ };
 
 static const struct copy {
     int keys, down_for; /* seconds; -1: it was never connected */
@@ -139,7 +140,7 @@ static void expect_no_loss(const struct disk *disk, const struct copy *copy)
 
 Test(console_recovery, no_way_loses_what_a_node_still_has)
 {
-    enum { SERVERS = 3, DISKS = 3, COPIES = 4, DOWNS = 3 };
+    enum { SERVERS = 3, DISKS = 4, COPIES = 4, DOWNS = 3 };
     for (int i = 0; i < SERVERS * DISKS * COPIES * DOWNS * 2; i++) {
         const struct disk *disk = &disks[i % DISKS];
         const struct copy *copy = &copies[i / DISKS % COPIES];
@@ -884,7 +885,7 @@ Test(console_recovery, a_restarted_replica_is_preferred_to_an_outdated_one)
         const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
         cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
         cr_expect_eq(strstr(advice, "run SAVE on 7005") == NULL, from_rdb, "%s", advice);
-        cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).is_harmless, from_rdb);
+        cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).rival == MODEL_NOBODY, from_rdb);
         expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, "choose 7004");
         expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7004, 7001 }, NULL);
     }
