@@ -50,6 +50,9 @@ static const struct {
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },
     { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },
     { "loaded_offset", offsetof(struct model_figures, loaded_offset) },
+    { "last_copy_keys", offsetof(struct model_figures, copy_keys) },
+    { "last_copy_primary_keys", offsetof(struct model_figures, copy_primary_keys) },
+    { "last_copy_seconds_ago", offsetof(struct model_figures, copy_age) },
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
     { "mem_clients_slaves", offsetof(struct model_figures, replica_memory) },
@@ -106,6 +109,7 @@ static const char *const info_texts[] = {
     "master_replid",
     "master_replid2",
     "loaded_replid",
+    "last_copy_file",
     "maxmemory_policy",
     "errorstat_NOREPLICAS",
     "tls_cluster_transition",
@@ -295,7 +299,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     struct bytes value;
     figures->replica = reply_field(info, "role", &value) && bytes_is(value, "slave");
     figures->link_up = reply_field(info, "master_link_status", &value) && bytes_is(value, "up");
-    figures->link_failure[0] = figures->busy_script[0] = '\0';
+    figures->link_failure[0] = figures->busy_script[0] = figures->copy_file[0] = '\0';
     build_read_replid(info, "master_replid", figures->replid);
     build_read_replid(info, "master_replid2", figures->replid2);
     build_read_replid(info, "loaded_replid", figures->loaded_replid);
@@ -305,6 +309,9 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     if (reply_field(info, "master_link_failure", &value))
         text_print(figures->link_failure, sizeof figures->link_failure, "%.*s", (int)value.len,
             value.data);
+    if (reply_field(info, "last_copy_file", &value))
+        text_print(
+            figures->copy_file, sizeof figures->copy_file, "%.*s", (int)value.len, value.data);
     figures->lacks_config_file = reply_field(info, "config_file", &value) && value.len == 0;
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
     figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;

@@ -24,10 +24,47 @@ static void findings_find_lost_keys(
         finding->is_logged = finding->once = true;
         finding_advise(finding,
             "look for other copies before they are overwritten: RDB and append-only files "
-            "on the shard's nodes, and backups. slotctl restore FILE --missing restores "
+            "on the shard's nodes (slotd also keeps dump.rdb.replaced-*), and backups. slotctl "
+            "restore FILE --missing restores "
             "keys from an RDB file. To remove this message, use :dismiss in the dashboard, or "
             "slotctl check --dismiss");
     }
+}
+
+static void findings_find_saved_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    enum { SHOWN_S = 24 * 3600 };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const struct model_figures *figures = &node->figures;
+        if (!finding_has_figures(node) || figures->copy_file[0] == '\0' ||
+            figures->copy_age > SHOWN_S)
+            continue;
+        struct format own, others, age;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s saved its %s to a file %s ago, before it replaced them with the %s of its primary",
+            finding_node_name(model, i).text, format_keys(&own, figures->copy_keys),
+            format_duration(&age, figures->copy_age * 1000),
+            format_count(&others, figures->copy_primary_keys));
+        finding_advise(finding,
+            "if keys are missing, run slotctl restore FILE --missing with %s from its working "
+            "directory, and with any earlier copies there. This also brings back keys that clients "
+            "have deleted",
+            figures->copy_file);
+    }
+}
+
+/* A slotd replica that has noticed the loss delays its synchronization only for a while. */
+static void findings_add_deadline(struct finding *finding, const struct model_node *replica)
+{
+    size_t len = strlen(finding->advice);
+    if (model_node_is_slotd(replica))
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            ". If it can reach the primary, %s synchronizes by itself after a minute or more, and "
+            "first "
+            "saves its keys as dump.rdb.replaced-*: from then on, restore that file instead",
+            finding->name);
 }
 
 /* The primary has come back without its data, and something keeps the replica from syncing with it.
@@ -52,6 +89,7 @@ static void findings_find_last_copy(
                 "keys",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
                 finding->name, finding_command(model, primary).text, finding->name);
+            findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
@@ -75,6 +113,7 @@ static void findings_find_last_copy(
             "connection: %s failover %s --takeover%s",
             room.text, room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);
+        findings_add_deadline(finding, model->nodes[i]);
     }
 }
 
@@ -108,13 +147,19 @@ static void findings_find_last_seen(
     }
 }
 
-/* A slotd replica takes over from a primary that comes back without its data. A Redis or Valkey
- * replica deletes its own data, too. */
+/* A slotd replica takes over from a primary that comes back without its data, unless it has
+ * cluster-replica-no-failover. A Redis or Valkey replica deletes its own data, too. */
 static bool findings_has_keeper(const struct model *model, int primary)
 {
-    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
-    return recovery.replica != MODEL_NOBODY && recovery.copy == RECOVERY_FULL_COPY &&
-           model_node_is_slotd(model->nodes[recovery.replica]);
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
+    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *replica = model->nodes[replicas[r]];
+        if (model_node_is_slotd(replica) && !model_node_is_lost(replica) && !replica->no_failover &&
+            recovery_find(model, primary, replicas[r]).copy == RECOVERY_FULL_COPY)
+            return true;
+    }
+    return false;
 }
 
 /* If keys may be evicted, the application can do without them. */
@@ -168,6 +213,8 @@ const struct finding_row findings_of_data[] = {
         FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
+    { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",
+        FINDING_AT_NODE },
     { "last-seen", FINDING_NOTE, 0, findings_find_last_seen, "nothing", FINDING_AT_NODE },
     { NULL },
 };

@@ -336,7 +336,8 @@ static void findings_advise_on_misplaced(
         "keyspace to find out which node has the recent writes in the correct database. If it is "
         "the replica, run CLUSTER FAILOVER on it. Then resynchronize the other node: %s rolling "
         "--at NODE --full-sync NODE true. If keys are missing afterwards, slotctl restore FILE "
-        "--missing restores them from the RDB file of that node",
+        "--missing restores them from the RDB file of that node, but also adds any keys that it "
+        "had in the wrong database",
         finding_command(model, node).text);
 }
 

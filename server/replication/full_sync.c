@@ -7,6 +7,7 @@
 
 #include "common/number.h"
 #include "common/rdb_read.h"
+#include "common/text.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
@@ -234,16 +235,46 @@ static void full_sync_keep_file(void)
     }
 }
 
+/* The last copy that had more keys than the snapshot that replaced them. */
+static struct {
+    pthread_mutex_t mutex; /* guards the rest */
+    char file[PERSISTENCE_NAME_MAX];
+    uint64_t keys, primary_keys; /* keys 0: there was none since the start */
+    int64_t saved_ms;            /* monotonic */
+} last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
+
 static bool full_sync_keep_data(uint64_t keys, struct error *error)
 {
     char name[PERSISTENCE_NAME_MAX];
+    uint64_t own = data_set_count_keys();
     if (!persistence_save_copy(name, error))
         return false;
     log_write(LOG_WARNING,
         "The primary has %llu keys, but may lack data that this replica has. The %llu keys and the "
         "functions of this replica were saved as %s before the full resynchronization",
-        (unsigned long long)keys, (unsigned long long)data_set_count_keys(), name);
+        (unsigned long long)keys, (unsigned long long)own, name);
+    if (own > keys) {
+        pthread_mutex_lock(&last_copy.mutex);
+        text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+        last_copy.keys = own;
+        last_copy.primary_keys = keys;
+        last_copy.saved_ms = clock_monotonic_ms();
+        pthread_mutex_unlock(&last_copy.mutex);
+    }
     return true;
+}
+
+void full_sync_add_info(struct buffer *out)
+{
+    pthread_mutex_lock(&last_copy.mutex);
+    if (last_copy.keys > 0)
+        buffer_printf(out,
+            "last_copy_file:%s\r\nlast_copy_keys:%llu\r\nlast_copy_primary_keys:%llu\r\n"
+            "last_copy_seconds_ago:%lld\r\n",
+            last_copy.file, (unsigned long long)last_copy.keys,
+            (unsigned long long)last_copy.primary_keys,
+            (long long)(clock_monotonic_ms() - last_copy.saved_ms) / 1000);
+    pthread_mutex_unlock(&last_copy.mutex);
 }
 
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,

@@ -411,6 +411,42 @@ Test(console_recovery, a_plan_is_checked_again_when_it_runs)
     cr_expect(node_has_role(replica, "slave"));
 }
 
+Test(console_recovery, a_replica_that_may_not_take_over_does_not_protect_the_keys, VARIANT_TEST)
+{
+    cluster = cluster_start(1, 1,
+        "cluster-node-timeout 60000\ncluster-replica-no-failover yes\n"
+        "maxmemory-policy noeviction\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    expect_found(port, "nothing-saved", "warning", "would lose 900 keys");
+    node_kill(primary);
+    node_restart(primary);
+    expect_found(port, "last-copy", "problem", "has 900 keys");
+    cr_expect(slotctl_printed("synchronizes by itself"), "%s", slotctl_output);
+}
+
+/* An outdated replica is promoted by hand. */
+Test(console_recovery, the_file_with_replaced_keys_is_named, VARIANT_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "first:", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    cut_replica_off(&(struct shard){ primary, replica, .copy = COPY_OLD });
+    cluster_fill(cluster, "second:", MORE_KEYS);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
+    expect_found(port, "keys-saved", "note", "saved its 1,500 keys");
+    const char *name = strstr(slotctl_output, "dump.rdb.replaced-1");
+    cr_assert_not_null(name, "%s", slotctl_output);
+    name = node_path(primary, scratch_printf("%.*s", (int)strcspn(name, " "), name));
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, name), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "second:", MORE_KEYS), 0);
+}
+
 /* The replica that was in sync has failed with its primary. */
 Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accepted)
 {
@@ -428,6 +464,9 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     slotctl("-p %d status", port);
     node_kill(ahead);
     node_kill(primary);
+    cr_expect_eq(
+        slotctl("-p %d --yes replace %d %s", port, node_port(primary), node_address(behind)), 1);
+    cr_expect(slotctl_printed("can't synchronize with it"), "%s", slotctl_output);
     const char *failover = scratch_printf("failover %d --takeover", port);
     cr_assert_eq(slotctl("-p %d --yes %s", port, failover), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("has 900 of") && slotctl_printed("last had 1,500 keys") &&
