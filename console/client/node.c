@@ -59,6 +59,8 @@ static struct client_request *node_send(struct client_node *node, const struct b
     size_t argc, int64_t limit_ms, void (*done)(void *context, struct client_answer *answer),
     void *context, bool alone)
 {
+    if (node->has_lost_name)
+        client_node_name(node);
     struct client_request *request = request_new(argv, argc);
     request->alone = alone;
     request->done = done;
@@ -145,7 +147,9 @@ static void node_on_named(void *context, struct client_answer *answer)
 
 bool client_node_name(struct client_node *node)
 {
-    if (!client_gives_names(node->client))
+    node->has_lost_name = false;
+    node->is_named = client_gives_names(node->client);
+    if (!node->is_named)
         return false;
     /* Outlasts a short limit, so that the error names the next request, which the user knows. */
     int64_t limit_ms = client_options(node->client)->request_ms;

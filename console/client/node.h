@@ -88,7 +88,8 @@ struct client_request *client_node_send(struct client_node *node, const struct b
 struct client_request *client_node_send_words(struct client_node *node, int64_t limit_ms,
     void (*done)(void *context, struct client_answer *answer), void *context, ...)
     __attribute__((sentinel));
-/* Names the current connection "slotctl" in CLIENT LIST. False: the user may not do that. */
+/* Names this connection and later ones "slotctl" in CLIENT LIST. False: the user may not do
+ * that. */
 bool client_node_name(struct client_node *node);
 /* Sends PING once all earlier requests are answered, and holds later ones back until its reply
  * arrives, so that took_us is the round-trip time. */

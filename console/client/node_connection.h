@@ -36,11 +36,12 @@ struct client_node {
     struct request_list queue;    /* in order: first those that were sent */
     struct request_list overflow; /* will be refused from the loop */
     size_t queued, unsent_bytes;
-    bool held;         /* unsent requests are held back, because one is `alone` */
-    bool once, ended;  /* see client_node_connect_once; a connection has ended */
-    unsigned database; /* see client_node_select */
-    unsigned busy;     /* nested calls that may call back, see node_enter */
-    bool dying;        /* client_node_free was called */
+    bool held;                    /* unsent requests are held back, because one is `alone` */
+    bool once, ended;             /* see client_node_connect_once; a connection has ended */
+    unsigned database;            /* see client_node_select */
+    bool is_named, has_lost_name; /* see client_node_name; the connection has ended since */
+    unsigned busy;                /* nested calls that may call back, see node_enter */
+    bool dying;                   /* client_node_free was called */
     /* The result for requests that the last connection couldn't send: CLIENT_REFUSED, or the reason
      * why it wasn't READY. */
     enum client_result unsent_result;

@@ -258,6 +258,37 @@ Test(console_client, latency_has_no_other_requests)
     cr_expect_str_eq(server.reads[1], "*1\r\n$4\r\nPING\r\n");
 }
 
+static void *run_slow_server_twice(void *context)
+{
+    run_slow_server(context);
+    return run_slow_server(context);
+}
+
+/* A reshard takes a connection without a name for another program, and waits for it. */
+Test(console_client, a_new_connection_gets_the_name_again)
+{
+    struct slow_server server = { .listener = open_listener() };
+    struct bytes ping = BYTES("PING");
+    pthread_t thread;
+    cr_assert_eq(pthread_create(&thread, NULL, run_slow_server_twice, &server), 0);
+    options = (struct client_options){ .request_ms = 60000, .connect_ms = 60000 };
+    struct client *client = client_new(&options, &error);
+    struct client_node *node = client_node_new(client, &address);
+    client_node_name(node);
+    for (int i = 0; i < 2; i++) {
+        freeReplyObject(client_node_ask(node, &ping, 1, 0, &error));
+        client_node_abort(node, "closed by the test");
+    }
+    client_node_free(node);
+    client_free(client);
+    pthread_join(thread, NULL);
+    close(server.listener);
+    int names = 0;
+    for (int i = 0; i < server.count; i++)
+        names += strstr(server.reads[i], "SETNAME") != NULL;
+    cr_expect_eq(names, 2);
+}
+
 /* Takes connections, and refuses each login. */
 static void *refuse_logins(void *context)
 {
