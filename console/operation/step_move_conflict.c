@@ -52,6 +52,15 @@ static void step_conflict_write_name(struct bytes key, size_t most, struct buffe
     buffer_append_text(out, b < key.len ? "...\"" : "\"");
 }
 
+/* The same name may exist in other databases, and the user may be about to delete the key. */
+static struct finding_text step_conflict_name_database(const struct moving_slot *slot)
+{
+    struct finding_text text = { "" };
+    if (slot->database != 0)
+        text_print(text.text, sizeof text.text, " in database %u", slot->database);
+    return text;
+}
+
 static void step_conflict_name_key(struct moving_slot *slot)
 {
     struct operation *operation = slot->operation;
@@ -65,8 +74,9 @@ static void step_conflict_name_key(struct moving_slot *slot)
     if (move->conflicts++ >= NAMES_LOGGED)
         return;
     step_conflict_write_name(key, NAME_LOGGED_BYTES, &name);
-    step_log(operation, "slot %u: %s has a different value for %.*s%s", slot->number,
+    step_log(operation, "slot %u: %s has a different value for %.*s%s%s", slot->number,
         step_node_name(operation, move->target), (int)name.len, name.data,
+        step_conflict_name_database(slot).text,
         operation->plan.replace ? ", which will be overwritten" : "");
     buffer_free(&name);
     if (move->conflicts == NAMES_LOGGED)
@@ -93,23 +103,27 @@ static const char *step_conflict_option(const struct plan *plan)
 static void step_conflict_end(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    char text[sizeof slot->failure], more[40] = "", keep[260] = "";
+    char text[sizeof slot->failure], more[40] = "", keep[260] = "", select[40] = "";
+    if (slot->database != 0)
+        text_print(select, sizeof select, "SELECT %u, then ", slot->database);
     if (slot->source_imports)
         text_print(keep, sizeof keep,
             ", although they are the ones that clients use. To keep them, run CLUSTER SETSLOT %u "
-            "IMPORTING %s on %s, then ASKING and DEL for each key",
+            "IMPORTING %s on %s, then %sASKING and DEL for each key",
             slot->number, operation->plan.nodes[operation->move->target].id.text,
-            step_node_name(operation, operation->move->source));
+            step_node_name(operation, operation->move->source), select);
     else
         text_print(keep, sizeof keep,
-            ". They may be newer if %s has restarted or failed over: to keep them, DEL each key on "
+            ". They may be newer if %s has restarted or failed over: to keep them, %sDEL each key "
+            "on "
             "that node",
-            step_node_name(operation, operation->move->source));
+            step_node_name(operation, operation->move->source), select);
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    text_print(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
+    text_print(text, sizeof text, "%s has different values for %.*s%s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more, step_conflict_option(&operation->plan), keep);
+        slot->conflict.data, more, step_conflict_name_database(slot).text,
+        step_conflict_option(&operation->plan), keep);
     step_move_slot_give_up(slot, text);
 }
 
@@ -383,11 +397,12 @@ static void step_conflict_end_refused(struct moving_slot *slot)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - 1);
     struct bytes reason = reply_bad_format_reason(bytes_of(slot->failure));
     if (slot->conflicts > 0 && reason.data != NULL)
-        snprintf(text, sizeof text,
-            "%s can't read the value of %.*s%s (%.110s). The move can't be finished or undone "
+        text_print(text, sizeof text,
+            "%s can't read the value of %.*s%s%s (%.110s). The move can't be finished or undone "
             "until you %s, or save such keys elsewhere and delete them",
             step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-            slot->conflict.data, more, reason.len > 0 ? reason.data : "Bad data format",
+            slot->conflict.data, more, step_conflict_name_database(slot).text,
+            reason.len > 0 ? reason.data : "Bad data format",
             reason.len > 0
                 ? "change these values"
                 : "make them readable (with a module, a newer server or another rdb-format)");

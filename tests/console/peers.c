@@ -443,6 +443,23 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     node_expect(primary, "newest", "GET key");
 }
 
+Test(console_peers, a_conflict_names_its_database, VARIANT_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET {06S}key old");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", "SET {06S}key new");
+    cr_expect_eq(slotctl("-p %d --yes fix", node_port(source)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("values for \"{06S}key\" in database 3") &&
+                  slotctl_printed("SELECT 3, then DEL"),
+        "%s", slotctl_output);
+}
+
 /* Slot 0 has one small key in database 0, and 40 of 10 KB in database 3. */
 static void all_databases_count_toward_the_size_of_a_slot(void)
 {
