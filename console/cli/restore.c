@@ -158,7 +158,7 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
     if (ok && len <= restore->largest) {
-        keys->replace = restore_may_replace(restore, database, record.key.name, &payload);
+        keys->replace = restore_may_replace(restore, database, &record.key, &payload);
         cli_keys_write(keys, database, record.key.name, &payload,
             &(struct cli_key_times){
                 .expiry = record.key.expiry == RDB_NO_EXPIRY ? 0 : record.key.expiry,

@@ -81,8 +81,8 @@ void restore_find_unsure_primary(struct restore *restore);
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
 /* Whether the key should be overwritten if it exists: not if the interrupted restore has written
  * it, or may have, and clients have used it since. */
-bool restore_may_replace(
-    struct restore *restore, unsigned database, struct bytes name, const struct buffer *payload);
+bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
+    const struct buffer *payload);
 
 /* In a terminal, shows one line that is updated in place. */
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes);

@@ -161,25 +161,48 @@ static redisReply *restore_ask(struct restore *restore, unsigned database, struc
     return cli_route_database(cli, database, argv, argc, cli_request_ms(cli), &address, &error);
 }
 
-bool restore_may_replace(
-    struct restore *restore, unsigned database, struct bytes name, const struct buffer *payload)
+/* Runs this subcommand of OBJECT. INT64_MAX: there is no such key; -1: it has failed. */
+static int64_t restore_ask_object(
+    struct restore *restore, unsigned database, struct bytes name, const char *subcommand)
 {
-    const struct bytes idle[] = { BYTES("OBJECT"), BYTES("IDLETIME"), name };
-    const struct bytes dump[] = { BYTES("DUMP"), name };
+    const struct bytes argv[] = { BYTES("OBJECT"), bytes_of(subcommand), name };
+    redisReply *reply = restore_ask(restore, database, name, argv, 3);
+    int64_t number = reply == NULL                        ? -1
+                     : reply->type == REDIS_REPLY_NIL     ? INT64_MAX
+                     : reply->type == REDIS_REPLY_INTEGER ? reply->integer
+                                                          : -1;
+    freeReplyObject(reply);
+    return number;
+}
+
+/* Whether the idle time proves that the interrupted restore hasn't written the key. RESTORE sets
+ * it to that of the backup, and Redis and Valkey don't reset it on access while they are saving.
+ * They also share small integers between keys, and those have no idle time of their own. */
+static bool restore_is_unwritten(
+    struct restore *restore, unsigned database, const struct rdb_key *key)
+{
+    const struct model *model = restore->cli->model;
+    int owner = model->slots[slot_of_key(key->name)].owner;
+    int64_t idle = restore_ask_object(restore, database, key->name, "IDLETIME");
     int64_t since = (client_wall_clock() - restore->begun_at) / 1000 + 1;
+    if (idle == INT64_MAX)
+        return true;
+    bool may_be_restored = key->idle >= 0 && idle + 1 >= key->idle && idle - since - 1 <= key->idle;
+    return idle > since && !may_be_restored &&
+           ((owner != MODEL_NOBODY && model_node_is_slotd(model->nodes[owner])) ||
+               restore_ask_object(restore, database, key->name, "REFCOUNT") == 1);
+}
+
+bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
+    const struct buffer *payload)
+{
+    struct bytes name = key->name, dump[] = { BYTES("DUMP"), name };
     if (!restore->replace || restore->position < restore->written)
         return false;
-    if (restore->position >= restore->begun)
-        return true;
-    redisReply *reply = restore_ask(restore, database, name, idle, 3);
-    bool untouched =
-        reply != NULL && (reply->type == REDIS_REPLY_NIL ||
-                             (reply->type == REDIS_REPLY_INTEGER && reply->integer > since));
-    freeReplyObject(reply);
-    if (untouched)
+    if (restore->position >= restore->begun || restore_is_unwritten(restore, database, key))
         return true;
     struct buffer value = { 0 };
-    reply = restore_ask(restore, database, name, dump, 2);
+    redisReply *reply = restore_ask(restore, database, name, dump, 2);
     if (reply != NULL && reply->type == REDIS_REPLY_STRING)
         buffer_append(&value, reply->str, reply->len);
     freeReplyObject(reply);
@@ -188,6 +211,8 @@ bool restore_may_replace(
     if (!bytes_equal(buffer_bytes(&value), buffer_bytes(payload))) {
         value.len = 0;
         words_quote(&value, name);
+        if (database != 0)
+            buffer_printf(&value, " in database %u", database);
         cli_announce(restore->cli, "skipped, although it may have its old value: %.*s",
             (int)value.len, value.data);
         restore->doubtful++;

@@ -477,7 +477,7 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
     cr_assert(WIFSIGNALED(status), "it was still running");
     for (int i = 0; i < MANY_KEYS; i += SAMPLE) {
         if (strcmp(node_text(node, "GET key:%d", i), "saved") == 0) {
-            node_expect(node, "OK", "SET key:%d newer", i);
+            node_expect(node, "5", "SETRANGE key:%d 0 newer", i);
             newer++;
         }
     }
@@ -508,6 +508,27 @@ static void resumed_restore_leaves_newer_writes(void)
 }
 
 TEST_BOTH(console_backup, resumed_restore_leaves_newer_writes, VARIANT_TEST)
+
+/* The keys get the backup's idle time back, and keep it if they are changed during a BGSAVE. */
+Test(console_backup, resumed_restore_does_not_trust_the_idle_time_from_the_backup, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct node *node = node_start_owner("%smaxmemory-policy allkeys-lru\n", at_once);
+    node_expect(node, "OK", "SET key:0 saved");
+    redisReply *saved = client_command(node_client(node), "DUMP key:0");
+    for (int i = 0; i < MANY_KEYS; i++)
+        client_queue(node_client(node), "RESTORE key:%d 0 %b REPLACE IDLETIME 5000", i, saved->str,
+            saved->len);
+    client_expect_success(node_client(node), MANY_KEYS);
+    freeReplyObject(saved);
+    load_version(node, 1);
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), folder("b")), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    wait_until(20000, strstr(node_text(node, "BGSAVE"), "started") != NULL);
+    json_decref(
+        resume_after_newer_writes(node, scratch_printf("restore %s --replace", folder("b"))));
+}
 
 /* Returns when the command has written more than its first group of keys, and has been killed. */
 static void kill_after_some_keys(struct node *node, const char *command)
