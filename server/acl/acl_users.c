@@ -378,6 +378,8 @@ bool acl_session_must_close(const struct session *session)
 struct close_request {
     uint64_t except; /* ID of a session that stays open */
     struct executor *executor;
+    void (*done)(void *arg); /* or NULL */
+    void *arg;
 };
 
 static void acl_session_close_denied(void *arg, struct session *session)
@@ -387,23 +389,34 @@ static void acl_session_close_denied(void *arg, struct session *session)
         session->executor->close(session);
 }
 
+static void acl_sessions_end_closing(void *arg)
+{
+    struct close_request *request = arg;
+    if (request->done)
+        request->done(request->arg);
+    free(request);
+}
+
 static void acl_sessions_start_closing(void *arg)
 {
     struct close_request *request = arg;
-    request->executor->scan_sessions(request->executor, acl_session_close_denied, free, request);
+    request->executor->scan_sessions(
+        request->executor, acl_session_close_denied, acl_sessions_end_closing, request);
 }
 
-void acl_sessions_close_denied(uint64_t except)
+void acl_sessions_close_denied(uint64_t except, void (*done)(void *arg), void *arg)
 {
+    struct close_request *request = memory_alloc(sizeof(*request));
+    *request = (struct close_request){ except, NULL, done, arg };
     for (unsigned i = 0; i < executor_count(); i++) {
         struct executor *executor = executor_at(i);
         if (!executor->post || !executor->scan_sessions)
             continue;
-        struct close_request *request = memory_alloc(sizeof(*request));
-        *request = (struct close_request){ except, executor };
+        request->executor = executor;
         executor->post(executor, acl_sessions_start_closing, request);
         return;
     }
+    acl_sessions_end_closing(request);
 }
 
 /* ---- Configuration and start ---- */

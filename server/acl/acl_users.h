@@ -58,8 +58,9 @@ static inline const struct acl_user *acl_session_user(const struct session *sess
  * that the session has subscribed to. In the session's thread, within a turn or outside. */
 bool acl_session_must_close(const struct session *session);
 /* Closes all sessions for which acl_session_must_close is true, except the one with this ID.
- * Returns at once; the sessions are closed soon after. Any thread. */
-void acl_sessions_close_denied(uint64_t except);
+ * Returns at once. When they have been closed, a worker calls `done`, unless it is NULL. Any
+ * thread. */
+void acl_sessions_close_denied(uint64_t except, void (*done)(void *arg), void *arg);
 
 /* --- Users by name. Any thread. Names contain no spaces and no zero bytes. --- */
 

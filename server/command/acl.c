@@ -196,16 +196,22 @@ static void acl_command_reply_change(struct session *session, void *arg)
     free(change);
 }
 
+static void acl_command_end_change(void *arg)
+{
+    struct change *change = arg;
+    async_reply_finish(change->async_reply, acl_command_reply_change, change);
+}
+
 static void acl_command_settle_change(void *arg)
 {
     struct change *change = arg;
     acl_users_wait_for_turns();
-    acl_sessions_close_denied(change->session);
-    async_reply_finish(change->async_reply, acl_command_reply_change, change);
+    acl_sessions_close_denied(change->session, acl_command_end_change, change);
 }
 
-/* Replies only when the commands that other workers had already authorized have finished, so
- * nothing that the change forbids can happen after the reply. */
+/* Replies only when the commands that other workers had already authorized have finished, and
+ * subscribers have been disconnected, so nothing that the change forbids can happen after the
+ * reply. */
 static void acl_command_finish_change(struct call *call, int64_t deleted)
 {
     struct change *change = memory_alloc(sizeof(*change));
@@ -215,7 +221,7 @@ static void acl_command_finish_change(struct call *call, int64_t deleted)
         thread_pool_run(0, acl_command_settle_change, change);
         return;
     }
-    acl_sessions_close_denied(change->session);
+    acl_sessions_close_denied(change->session, NULL, NULL);
     acl_command_reply_change(call->session, change);
 }
 
@@ -378,15 +384,22 @@ static void acl_command_reply_file_job(struct session *session, void *arg)
     free(job);
 }
 
+static void acl_command_end_file_job(void *arg)
+{
+    struct file_job *job = arg;
+    async_reply_finish(job->async_reply, acl_command_reply_file_job, job);
+}
+
 static void acl_command_run_file_job(void *arg)
 {
     struct file_job *job = arg;
     acl_command_do_file_job(job);
     if (job->loads && job->done) {
         acl_users_wait_for_turns();
-        acl_sessions_close_denied(job->session);
+        acl_sessions_close_denied(job->session, acl_command_end_file_job, job);
+    } else {
+        acl_command_end_file_job(job);
     }
-    async_reply_finish(job->async_reply, acl_command_reply_file_job, job);
 }
 
 static void acl_command_begin_file_job(struct call *call, bool loads)
@@ -403,7 +416,7 @@ static void acl_command_begin_file_job(struct call *call, bool loads)
     }
     acl_command_do_file_job(job);
     if (loads && job->done)
-        acl_sessions_close_denied(job->session);
+        acl_sessions_close_denied(job->session, NULL, NULL);
     acl_command_reply_file_job(call->session, job);
 }
 

@@ -358,6 +358,20 @@ Test(acl, blocked_clients_need_their_permissions_when_they_are_served)
 
 /* The replica logs in as masteruser. It runs the commands of its primary even where its own default
  * user may not run them. */
+Test(acl, a_subscriber_is_gone_when_the_revocation_replies)
+{
+    struct node *node = node_start("io-threads 4\n");
+    for (int i = 0; i < 200; i++) {
+        node_expect(node, "OK", "ACL SETUSER reader on nopass &* +@all");
+        struct client *reader = client_open(node_port(node));
+        client_expect(reader, "OK", "AUTH reader any");
+        client_expect(reader, "[subscribe, news, 1]", "SUBSCRIBE news");
+        node_text(node, i % 2 ? "ACL DELUSER reader" : "ACL SETUSER reader resetchannels");
+        cr_assert_eq(node_integer(node, "PUBLISH news secret"), 0);
+        client_close(reader);
+    }
+}
+
 Test(acl, replicated_commands_need_no_permission)
 {
     struct node *primary = node_start("user default on >secret ~* &* +@all\n"
