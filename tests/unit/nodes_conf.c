@@ -143,6 +143,21 @@ Test(nodes_conf, the_last_newline_may_be_missing)
     nodes_conf_close(conf);
 }
 
+Test(nodes_conf, lines_may_end_with_crlf)
+{
+    const char *path = path_in_folder("converted.conf");
+    write_text(path, scratch_printf("%.*s\r\nvars currentEpoch 17 lastVoteEpoch 1\r\n",
+                         (int)strlen(LINE_A) - 1, LINE_A));
+    struct nodes_conf *conf = open_conf(path);
+    struct topology topology;
+    struct error error = { "" };
+    bool found;
+    cr_assert(nodes_conf_load(conf, &topology, &found, &error), "%s", error.text);
+    cr_assert_eq(topology.last_vote_epoch, 1);
+    topology_free(&topology);
+    nodes_conf_close(conf);
+}
+
 Test(nodes_conf, a_damaged_file_is_refused_with_its_line_and_not_changed)
 {
     static const struct {
