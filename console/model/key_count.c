@@ -299,12 +299,16 @@ static void key_count_keep_stray(struct model_node *node, unsigned slot, int32_t
 static void key_count_keep(
     struct model_key_count *count, unsigned slot, int64_t keys, int64_t bytes)
 {
+    enum { NODE_SAMPLE = 16 }; /* keys that slotd measures for CLUSTER SLOT-STATS */
     struct model *model = count->model;
     model->slot_keys[slot] = (int32_t)keys;
     model->slot_keys_at[slot] = client_now();
     if (bytes >= 0 || keys == 0) {
         model->slot_bytes[slot] = keys == 0 ? 0 : bytes;
-        slot_set_remove(&model->slots_sampled, slot);
+        if (keys > NODE_SAMPLE)
+            slot_set_add(&model->slots_sampled, slot);
+        else
+            slot_set_remove(&model->slots_sampled, slot);
     } else if (count->bytes) {
         slot_set_add(&count->unsampled, slot);
     }
