@@ -1,6 +1,7 @@
 /* Says what a plan does, so that a later run of slotctl can finish it or take it back. */
 #include "console/operation/operation_about.h"
 #include "common/memory.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
@@ -286,12 +287,14 @@ json_t *operation_about_command(const char *name, const char *summary, json_t *l
 {
     json_t *nodes = json_object(), *id;
     size_t i;
+    char valid[500]; /* it may quote a path, or a part of one */
+    text_print(valid, sizeof valid, "%s", summary);
     json_array_foreach(changes, i, id)
     {
         json_object_set_new(nodes, json_string_value(id), json_array());
     }
     return json_pack("{s:i,s:s,s:s,s:o,s:o,s:o,s:s,s:o,s:[],s:o}", "version", VERSION, "operation",
-        name, "summary", summary, "continue", lines, "back", back, "steps", steps, "slots", "",
+        name, "summary", valid, "continue", lines, "back", back, "steps", steps, "slots", "",
         "changes", changes, "uses", "nodes", nodes);
 }
 

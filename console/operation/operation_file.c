@@ -82,7 +82,7 @@ static int operation_file_open(int folder, unsigned number, int flags)
 {
     char name[16];
     snprintf(name, sizeof name, "%u", number);
-    return openat(folder, name, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return openat(folder, name, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
 }
 
 /* Renames a file that can't be read, unless another process has it locked. `told` describes this
