@@ -75,6 +75,7 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
         text_print(where, sizeof where, " in database %u", database);
     cli_progress_end(cli);
     cli_print(cli, "refused: %.*s%s: %s\n", (int)shown.len, shown.data, where, why);
+    fflush(stdout); /* the command may be killed */
     if (json_object_get(cli->document, "refused_keys") == NULL)
         cli_set(cli, "refused_keys", json_array());
     json_array_append_new(json_object_get(cli->document, "refused_keys"),
@@ -116,6 +117,13 @@ static void cli_keys_keep_failure(struct cli_keys *keys, const char *failure)
 {
     if (keys->failure[0] == '\0')
         snprintf(keys->failure, sizeof keys->failure, "%.399s", failure);
+}
+
+/* For a key that may or may not have been written. */
+static void cli_keys_fail_request(struct cli_keys *keys, const char *failure)
+{
+    keys->has_gaps = true;
+    cli_keys_keep_failure(keys, failure);
 }
 
 static void cli_keys_free_request(struct cli_keys_request *request)
@@ -209,7 +217,7 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
         struct error error;
         address_format(where, &request->owner);
         error_set(&error, "%s: %.*s", where, BYTES_SHOWN(text, 250));
-        cli_keys_keep_failure(keys, error.text);
+        cli_keys_fail_request(keys, error.text);
     }
     return false;
 }
@@ -218,7 +226,7 @@ static void cli_keys_on_answer(void *context, struct client_answer *answer)
 {
     struct cli_keys_request *request = context;
     if (answer->result != CLIENT_ANSWERED) {
-        cli_keys_keep_failure(request->keys, answer->error);
+        cli_keys_fail_request(request->keys, answer->error);
     } else if (cli_keys_take_reply(request, answer->reply)) {
         STAILQ_INSERT_TAIL(&request->keys->redirected, request, link);
         return;
@@ -290,10 +298,9 @@ static void cli_keys_send_redirected(struct cli_keys *keys)
             if (reply == NULL)
                 cli_keys_keep_failure(keys, error.text);
         }
-        if (reply != NULL) {
-            cli_keys_take_reply(request, reply);
-            freeReplyObject(reply);
-        }
+        if (reply == NULL || cli_keys_take_reply(request, reply))
+            keys->has_gaps = true;
+        freeReplyObject(reply);
         cli_keys_free_request(request);
     }
 }
@@ -370,6 +377,7 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
 {
     if (!cli_keys_wants(keys, name) || !cli_keys_find_room(keys, name, buffer_bytes(payload))) {
         buffer_free(payload);
+        keys->has_gaps |= keys->failure[0] != '\0';
         return keys->failure[0] == '\0';
     }
     struct cli_keys_request *request = cli_keys_new_request(database, name);

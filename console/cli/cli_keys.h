@@ -30,12 +30,13 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 
 struct cli_keys {
     struct cli *cli;
-    bool replace;                    /* overwrite existing keys; may change */
-    int64_t written, bytes;          /* bytes of their values */
-    struct cli_key_list existing;    /* that exist and were not overwritten */
-    struct cli_key_list refused;     /* whose values a node doesn't accept */
-    char refusal[300];               /* the message for the first of them */
-    char failure[400];               /* why no more can be written; empty: all is well */
+    bool replace;                 /* overwrite existing keys; may change */
+    int64_t written, bytes;       /* bytes of their values */
+    struct cli_key_list existing; /* that exist and were not overwritten */
+    struct cli_key_list refused;  /* whose values a node doesn't accept */
+    char refusal[300];            /* the message for the first of them */
+    char failure[400];            /* why no more can be written; empty: all is well */
+    bool has_gaps; /* a key was given to cli_keys_write, but may not have reached its node */
     const struct slot_set *only;     /* keys of other slots are left out; NULL: all are written */
     struct cli_interrupt *interrupt; /* of cli_keys_write_all */
     struct cli_room *room;           /* consulted before each write; NULL: none */

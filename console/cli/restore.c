@@ -144,6 +144,8 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     int64_t *counter;
     uint64_t len;
     restore_note_progress(restore, keys);
+    if (keys->failure[0] != '\0') /* the next key would be beyond the saved progress */
+        return false;
     do {
         if (!cli_rdb_next(input, &record, &error))
             return restore_fail_to_read(file, read, &error, keys);
@@ -230,6 +232,7 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
         if (inputs->files[i] != NULL)
             cli_rdb_close(&inputs->open[i]);
     free(inputs);
+    restore_note_end(restore, keys);
     cli_progress_end(restore->cli);
 }
 
@@ -253,6 +256,9 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     cli_print(cli, "\n");
     cli_set(cli, "doubtful", json_integer(restore->doubtful));
     bool kept = cli_room_report(&restore->room, &evictions);
+    if (restore->left_out)
+        cli_announce(cli, "warning: keys were refused or skipped, and listed, before the restore "
+                          "was interrupted");
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
@@ -277,10 +283,15 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
         return cli_fail(cli, CLI_PROBLEM,
             "%s key%s skipped: %s\n"
             "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len "
-            "and client-query-buffer-limit, then restore with --missing",
+            "and client-query-buffer-limit, then restore with %s",
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
-            format_bytes(&bytes, (int64_t)restore->largest));
+            format_bytes(&bytes, (int64_t)restore->largest),
+            restore->replace ? "--replace --match KEY for each of them" : "--missing");
+    if (restore->left_out)
+        return cli_fail(cli, CLI_PROBLEM,
+            "the keys that were refused or skipped earlier may still have their old values\n"
+            "to overwrite all keys again, repeat the restore with --replace");
     if (refusal->text[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
     if (!cli_replicas_check(cli, &skipped))

@@ -42,8 +42,10 @@ struct restore {
     /* The progress of an interrupted restore with --replace: it had written all keys up to
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
-    int64_t begun_at;    /* milliseconds since 1970 */
-    int64_t doubtful;    /* keys that were skipped, because clients may have changed them */
+    int64_t begun_at; /* milliseconds since 1970 */
+    int64_t doubtful; /* keys that were skipped, because clients may have changed them */
+    int64_t
+        left_out; /* keys that earlier runs have skipped for that reason, or that were refused */
     json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
     struct error unsure; /* why restored keys may have been lost since; or empty */
 };
@@ -79,6 +81,8 @@ int restore_continue(struct restore *restore);
 void restore_find_unsure_primary(struct restore *restore);
 /* To be called before each key that is read. */
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
+/* Call it after the last key of a pass, even of an interrupted one. Waits for all replies. */
+void restore_note_end(struct restore *restore, struct cli_keys *keys);
 /* Whether the key should be overwritten if it exists: not if the interrupted restore has written
  * it, or may have, and clients have used it since. */
 bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,

@@ -107,6 +107,7 @@ int restore_continue(struct restore *restore)
         } else {
             restore->written = json_integer_value(json_object_get(note, "written"));
             restore->begun = json_integer_value(json_object_get(note, "begun"));
+            restore->left_out = json_is_true(json_object_get(note, "left_out"));
             restore->begun_at = json_integer_value(json_object_get(note, "time"));
             cli_print(cli,
                 "continuing an interrupted restore: %s. Keys that were already restored aren't "
@@ -128,25 +129,36 @@ int restore_continue(struct restore *restore)
     return code;
 }
 
-static void restore_note(struct restore *restore, int64_t written, int64_t begun, int64_t time)
+static void restore_note(struct restore *restore, const struct cli_keys *keys, int64_t written,
+    int64_t begun, int64_t time)
 {
     if (restore->primaries == NULL)
         restore->primaries = cli_keys_list_primaries(restore->cli->model);
     operation_file_note(restore->cli->file,
-        json_pack("{s:O,s:I,s:I,s:I,s:I}", "primaries", restore->primaries, "files",
+        json_pack("{s:O,s:I,s:I,s:I,s:I,s:b}", "primaries", restore->primaries, "files",
             (json_int_t)restore->checksum, "written", (json_int_t)written, "begun",
-            (json_int_t)begun, "time", (json_int_t)time));
+            (json_int_t)begun, "time", (json_int_t)time, "left_out",
+            restore->left_out || restore->doubtful > 0 || keys->refused.count > 0));
 }
 
 void restore_note_progress(struct restore *restore, struct cli_keys *keys)
 {
     int64_t at = restore->position;
-    if (keys->only != NULL || at % GROUP != 0)
+    if (keys->only != NULL || (at % GROUP != 0 && at != restore->begun))
         return;
     if (at == 0 && (restore->begun > 0 || !restore->replace)) /* the file may be a new one */
-        restore_note(restore, restore->written, restore->begun, restore->begun_at);
+        restore_note(restore, keys, restore->written, restore->begun, restore->begun_at);
     else if (restore->replace && at >= restore->begun && cli_keys_finish(keys))
-        restore_note(restore, at, at + GROUP, client_wall_clock());
+        restore_note(restore, keys, at, at + GROUP, client_wall_clock());
+}
+
+/* After Ctrl-C, no keys are in flight, so none will be in doubt. */
+void restore_note_end(struct restore *restore, struct cli_keys *keys)
+{
+    int64_t at = restore->position;
+    cli_keys_finish(keys);
+    if (restore->replace && keys->only == NULL && at >= restore->begun && at > 0 && !keys->has_gaps)
+        restore_note(restore, keys, at, at, client_wall_clock());
 }
 
 /* Asks the node that has the key. The caller frees the reply; NULL: there is none. */

@@ -540,6 +540,58 @@ static void kill_after_some_keys(struct node *node, const char *command)
     waitpid(pid, NULL, 0);
 }
 
+/* The path is cut in the middle of a character for the operation's summary. */
+Test(console_backup, restore_continues_exactly_where_ctrl_c_has_stopped_it, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *path = folder(strlen(folder("")) % 2 ? "" : "x");
+    for (int i = 0; i < 60; i++)
+        path = scratch_printf("%sü", path);
+    set_many(node, "saved");
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), path), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    const char *restore = scratch_printf("-p %d --yes restore %s --replace", node_port(node), path);
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("stopped"), restore);
+    wait_until(
+        30000, (let_some_writes_through(node, pid), count_many(node, SAMPLE, "saved") > 250));
+    kill(pid, SIGINT);
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    int restored = (int)node_integer(node, "EVAL %s 0",
+        "#!lua flags=allow-cross-slot-keys\n"
+        "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do "
+        "if redis.call('GET', k) == 'saved' then redis.call('SET', k, 'newer') n = n + 1 end end "
+        "return n");
+    cr_assert_lt(restored, MANY_KEYS);
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "newer"), restored);
+    cr_expect_eq(count_many(node, 1, "old"), 0);
+}
+
+/* Redis 7.0 refuses hashes with field expiration. Every twentieth key is one. */
+Test(console_backup, resumed_restore_reports_keys_that_were_refused_before, LONG_TEST)
+{
+    struct node *source = node_start("");
+    set_many(source, "saved");
+    for (int i = 0; i < MANY_KEYS / 20; i++)
+        client_queue(node_client(source), "HSETEX hash:%d EX 100000 FIELDS 1 field saved", i);
+    client_expect_success(node_client(source), MANY_KEYS / 20);
+    node_expect(source, "OK", "SAVE");
+    setenv("SERVER", "redis-server", 1);
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore = scratch_printf(
+        "-p %d --yes restore %s --replace", node_port(node), node_path(source, "dump.rdb"));
+    kill_after_some_keys(node, restore);
+    cr_expect_not_null(strstr(file_read(folder("killed"), NULL), "refused: hash:"));
+    for (int i = 0; i < MANY_KEYS / 20; i++)
+        client_queue(node_client(node), "SET hash:%d old", i);
+    client_expect_success(node_client(node), MANY_KEYS / 20);
+    cr_expect_eq(slotctl("%s", restore), 1);
+    cr_expect(
+        slotctl_printed("and listed, before the restore was interrupted"), "%s", slotctl_output);
+}
+
 Test(console_backup, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
 {
     struct node *node = node_start_owner("%s", at_once);
