@@ -45,6 +45,9 @@ static bool spare_can_follow(
     if (model_node_has_disk_error(node) ||
         (model_node_has_disk_error(primary) && !model_node_is_slotd(primary)))
         return false; /* a full sync may need both disks */
+    if (primary->figures.clients_max > 0 &&
+        model_node_count_connections(primary) >= primary->figures.clients_max)
+        return false; /* it would be refused */
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
     return model_node_reads_all(node, primary) && !capacity_loses_keys(node, primary) &&

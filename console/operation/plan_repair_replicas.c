@@ -52,7 +52,8 @@ bool plan_repair_replica(const struct repair *repair)
     }
     if (!on_one_host || !spare_find_swap(model, shard, &own, &other))
         return error_set(repair->error,
-            "no other shard has a replica to spare: start an empty node%s, then run slotctl add "
+            "no other shard can spare a replica that is able to synchronize with this primary: "
+            "start an empty node%s, then run slotctl add "
             "HOST:PORT --to %s",
             on_one_host ? " on another host" : "", repair->finding->name);
     int others = model_find_id(model, &model->nodes[other]->primary);

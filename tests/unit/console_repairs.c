@@ -87,6 +87,17 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, no_replica_moves_to_a_primary_at_maxclients)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7002)];
+    primary->figures.clients_max = 40;
+    primary->figures.clients = 39;
+    cr_expect_neq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+    primary->figures.clients = 40;
+    cr_expect_eq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+}
+
 Test(console_repairs, a_replica_that_cannot_be_queried_may_have_more)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
