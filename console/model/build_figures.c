@@ -51,7 +51,7 @@ static const struct {
     { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },
     { "loaded_offset", offsetof(struct model_figures, loaded_offset) },
     { "last_copy_keys", offsetof(struct model_figures, copy_keys) },
-    { "last_copy_primary_keys", offsetof(struct model_figures, copy_primary_keys) },
+    { "last_copy_offset", offsetof(struct model_figures, copy_offset) },
     { "last_copy_seconds_ago", offsetof(struct model_figures, copy_age) },
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
@@ -110,6 +110,7 @@ static const char *const info_texts[] = {
     "master_replid2",
     "loaded_replid",
     "last_copy_file",
+    "last_copy_replid",
     "maxmemory_policy",
     "errorstat_NOREPLICAS",
     "tls_cluster_transition",
@@ -303,6 +304,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     build_read_replid(info, "master_replid", figures->replid);
     build_read_replid(info, "master_replid2", figures->replid2);
     build_read_replid(info, "loaded_replid", figures->loaded_replid);
+    build_read_replid(info, "last_copy_replid", figures->copy_replid);
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(
             figures->busy_script, sizeof figures->busy_script, "%.*s", (int)value.len, value.data);

@@ -24,11 +24,26 @@ static void findings_find_lost_keys(
         finding->is_logged = finding->once = true;
         finding_advise(finding,
             "look for other copies before they are overwritten: RDB and append-only files "
-            "on the shard's nodes (slotd also keeps dump.rdb.replaced-*), and backups. slotctl "
+            "on the shard's current and former nodes (slotd also keeps dump.rdb.replaced-*), and "
+            "backups. slotctl "
             "restore FILE --missing restores "
             "keys from an RDB file. To remove this message, use :dismiss in the dashboard, or "
             "slotctl check --dismiss");
     }
+}
+
+/* Whether a primary has every write in the node's copy, as after a move to another shard. */
+static bool findings_is_copy_redundant(const struct model *model, const struct model_figures *own)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *its = &model->nodes[i]->figures;
+        if (finding_has_figures(model->nodes[i]) && !its->replica &&
+            ((strcmp(its->replid, own->copy_replid) == 0 && its->offset >= own->copy_offset) ||
+                (strcmp(its->replid2, own->copy_replid) == 0 &&
+                    its->second_offset > own->copy_offset)))
+            return true;
+    }
+    return false;
 }
 
 static void findings_find_saved_keys(
@@ -36,17 +51,16 @@ static void findings_find_saved_keys(
 {
     enum { SHOWN_S = 24 * 3600 };
     for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        const struct model_figures *figures = &node->figures;
-        if (!finding_has_figures(node) || figures->copy_file[0] == '\0' ||
-            figures->copy_age > SHOWN_S)
+        const struct model_figures *figures = &model->nodes[i]->figures;
+        if (!finding_has_figures(model->nodes[i]) || figures->copy_file[0] == '\0' ||
+            figures->copy_age > SHOWN_S || findings_is_copy_redundant(model, figures))
             continue;
-        struct format own, others, age;
+        struct format keys, age;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s saved its %s to a file %s ago, before it replaced them with the %s of its primary",
-            finding_node_name(model, i).text, format_keys(&own, figures->copy_keys),
-            format_duration(&age, figures->copy_age * 1000),
-            format_count(&others, figures->copy_primary_keys));
+            "%s saved its %s to a file before a full sync %s ago; that file may have writes that "
+            "the cluster lacks",
+            finding_node_name(model, i).text, format_keys(&keys, figures->copy_keys),
+            format_duration(&age, figures->copy_age * 1000));
         finding_advise(finding,
             "if keys are missing, run slotctl restore FILE --missing with %s from its working "
             "directory, and with any earlier copies there. This also brings back keys that clients "

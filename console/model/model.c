@@ -208,16 +208,21 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
 }
 
 /* Until it has synchronized, it has the replication ID of its previous primary. */
-bool model_has_other_data(const struct model *model, const struct model_node *replica)
+int model_find_former_primary(const struct model *model, const struct model_node *replica)
 {
     const struct model_figures *own = &replica->figures;
-    bool found = false;
-    for (size_t i = 0; i < model->node_count && !found && own->replid[0] && !own->link_up; i++) {
+    for (int i = 0; i < (int)model->node_count && own->replid[0] && !own->link_up; i++) {
         const struct model_node *other = model->nodes[i];
-        found = other->slot_count > 0 && !node_id_equal(&other->id, &replica->primary) &&
-                strcmp(other->figures.replid, own->replid) == 0;
+        if (other->slot_count > 0 && !node_id_equal(&other->id, &replica->primary) &&
+            strcmp(other->figures.replid, own->replid) == 0)
+            return i;
     }
-    return found;
+    return MODEL_NOBODY;
+}
+
+bool model_has_other_data(const struct model *model, const struct model_node *replica)
+{
+    return model_find_former_primary(model, replica) != MODEL_NOBODY;
 }
 
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)

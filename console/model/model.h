@@ -179,8 +179,10 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */
 bool model_cannot_load(const struct model *model, const struct model_node *replica);
-/* Whether the replica has the data of another shard, because it has not synchronized with its new
- * primary yet. */
+/* The primary of another shard whose data the replica has, because it has not synchronized with its
+ * new primary yet; MODEL_NOBODY: there is none. */
+int model_find_former_primary(const struct model *model, const struct model_node *replica);
+/* Whether there is such a primary. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica);
 /* Whether `a` has more permanent keys than `b`, although both are at the same position of the same
  * replication stream: `b` has skipped writes. */

@@ -111,10 +111,11 @@ struct model_figures {
     enum model_aof aof;
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys;               /* from the last RDB file or full sync that it has read */
-    /* slotd: the last file in which it saved its keys before a full sync with fewer keys. */
-    char copy_file[256];                            /* empty: none */
-    int64_t copy_keys, copy_primary_keys, copy_age; /* the age is in seconds */
-    int64_t libraries;                              /* function libraries */
+    /* slotd: the last file in which it saved its keys before a full sync. */
+    char copy_file[256];                      /* empty: none */
+    char copy_replid[41];                     /* the history that they belong to */
+    int64_t copy_keys, copy_offset, copy_age; /* the age is in seconds */
+    int64_t libraries;                        /* function libraries */
     struct model_certificate {
         bool loaded;
         int64_t left; /* seconds; 0: it has expired */

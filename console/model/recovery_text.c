@@ -338,10 +338,43 @@ static struct finding_text recovery_name_lost_replicas(
     return text;
 }
 
+/* What to do first if a replica that has moved to another shard still has the primary's keys, as a
+ * sentence that the next one follows. Empty: none has. */
+static struct finding_text recovery_advise_on_former_replica(const struct model *model, int primary)
+{
+    const struct model_node *lost = model->nodes[primary];
+    struct model_last_seen known = recovery_last_known(lost);
+    struct finding_text text = { "" };
+    struct format keys;
+    for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->shard == lost->shard || !finding_has_figures(node) || known.replid[0] == '\0')
+            continue;
+        if (node->replica && node->figures.keys > 0 && !node->figures.link_up &&
+            recovery_has_followed(lost, node))
+            text_print(text.text, sizeof text.text,
+                "first run SAVE on its former replica %s, and copy the RDB file for slotctl "
+                "restore FILE "
+                "--missing: it has %s of this shard until it synchronizes with its new primary. "
+                "Then ",
+                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+        else if (strcmp(node->figures.copy_replid, known.replid) == 0)
+            text_print(text.text, sizeof text.text,
+                "its former replica %s has saved %s of this shard as %.100s: keep that file for "
+                "slotctl restore "
+                "FILE --missing. Then ",
+                finding_node_name(model, i).text, format_keys(&keys, node->figures.copy_keys),
+                node->figures.copy_file);
+    }
+    return text;
+}
+
 /* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
 static struct finding_text recovery_describe_leftovers(const struct model *model, int primary)
 {
     struct finding_text text = { "" };
+    if (recovery_advise_on_former_replica(model, primary).text[0] != '\0')
+        return (struct finding_text){ ", except for that former replica" };
     for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++)
         if (i != primary &&
             slot_set_overlaps(&model->nodes[i]->leftovers, &model->nodes[primary]->slots))
@@ -487,9 +520,11 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     const char *command, char *text, size_t size)
 {
     size_t len = 0;
+    if (recovery->copy != RECOVERY_FULL_COPY)
+        len = text_print(text, size, "%s", recovery_advise_on_former_replica(model, primary).text);
     if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
-        len = text_print(
-            text, size, "%s. Then ", capacity_describe_eviction(model, recovery->replica).text);
+        len += text_print(text + len, size - len, "%s. Then ",
+            capacity_describe_eviction(model, recovery->replica).text);
     if (recovery->strays > 0)
         len += text_print(
             text + len, size - len, "%s. Then ", recovery_describe_strays(model, recovery).text);

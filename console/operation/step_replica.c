@@ -1,4 +1,5 @@
 /* Steps that make a replica follow its primary. */
+#include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/model/view.h"
@@ -62,6 +63,23 @@ static void step_replica_fail_loading(struct operation *operation, int replica)
         finding_describe_unreadable(model, replica).text, finding_node_name(model, replica).text);
 }
 
+/* A replica that was moved here from another shard may be needed there. */
+static void step_replica_fail_idle(struct operation *operation, int node, int replica)
+{
+    const struct model *model = operation->options.model;
+    int former = replica != MODEL_NOBODY ? model_find_former_primary(model, model->nodes[replica])
+                                         : MODEL_NOBODY;
+    char text[400];
+    size_t len = text_print(text, sizeof text,
+        "it receives no data from its primary; slotctl check may show the cause");
+    if (former != MODEL_NOBODY && !model_node_is_lost(model->nodes[former]))
+        text_print(text + len, sizeof text - len,
+            ". It still has the keys of %s; to return it to that shard, run CLUSTER REPLICATE %s "
+            "on it",
+            finding_node_name(model, former).text, model->nodes[former]->id.text);
+    step_replica_fail(operation, node, text);
+}
+
 /* Whether the node follows the planned primary, or has stayed in its shard through a failover. */
 static bool step_replica_is_in_shard(const struct model_view *view, const struct plan_node *planned)
 {
@@ -114,8 +132,7 @@ static void step_replica_on_link(
     else if (error != NULL && !reply_error_is(reply, "LOADING"))
         step_replica_fail(operation, node, error);
     else if (operation->waiting * SYNC_LOOK_MS > operation->options.wait_ms)
-        step_replica_fail(operation, node,
-            "it receives no data from its primary; slotctl check may show the cause");
+        step_replica_fail_idle(operation, node, replica);
     else
         step_later(operation, SYNC_LOOK_MS, step_sync);
 }

@@ -235,29 +235,33 @@ static void full_sync_keep_file(void)
     }
 }
 
-/* The last copy that had more keys than the snapshot that replaced them. */
+/* The last copy with keys that this process has saved. */
 static struct {
     pthread_mutex_t mutex; /* guards the rest */
     char file[PERSISTENCE_NAME_MAX];
-    uint64_t keys, primary_keys; /* keys 0: there was none since the start */
-    int64_t saved_ms;            /* monotonic */
+    uint64_t keys; /* 0: there is none */
+    struct journal_history history;
+    int64_t offset;
+    int64_t saved_ms; /* monotonic */
 } last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
 
-static bool full_sync_keep_data(uint64_t keys, struct error *error)
+static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, struct error *error)
 {
     char name[PERSISTENCE_NAME_MAX];
     uint64_t own = data_set_count_keys();
+    struct journal_history history = journal_history(journal);
     if (!persistence_save_copy(name, error))
         return false;
     log_write(LOG_WARNING,
         "The primary has %llu keys, but may lack data that this replica has. The %llu keys and the "
         "functions of this replica were saved as %s before the full resynchronization",
         (unsigned long long)keys, (unsigned long long)own, name);
-    if (own > keys) {
+    if (own > 0) {
         pthread_mutex_lock(&last_copy.mutex);
         text_print(last_copy.file, sizeof last_copy.file, "%s", name);
         last_copy.keys = own;
-        last_copy.primary_keys = keys;
+        last_copy.history = history;
+        last_copy.offset = journal_offset(journal);
         last_copy.saved_ms = clock_monotonic_ms();
         pthread_mutex_unlock(&last_copy.mutex);
     }
@@ -269,10 +273,10 @@ void full_sync_add_info(struct buffer *out)
     pthread_mutex_lock(&last_copy.mutex);
     if (last_copy.keys > 0)
         buffer_printf(out,
-            "last_copy_file:%s\r\nlast_copy_keys:%llu\r\nlast_copy_primary_keys:%llu\r\n"
-            "last_copy_seconds_ago:%lld\r\n",
-            last_copy.file, (unsigned long long)last_copy.keys,
-            (unsigned long long)last_copy.primary_keys,
+            "last_copy_file:%s\r\nlast_copy_keys:%llu\r\nlast_copy_replid:%s\r\n"
+            "last_copy_offset:%lld\r\nlast_copy_seconds_ago:%lld\r\n",
+            last_copy.file, (unsigned long long)last_copy.keys, last_copy.history.id,
+            (long long)last_copy.offset,
             (long long)(clock_monotonic_ms() - last_copy.saved_ms) / 1000);
     pthread_mutex_unlock(&last_copy.mutex);
 }
@@ -289,7 +293,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
         origin_read(path, &origin);
     if (result == FULL_SYNC_DONE && guard.refuses_empty && keys == 0 && origin.is_from_slotd)
         result = FULL_SYNC_EMPTY;
-    if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(keys, error))
+    if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(journal, keys, error))
         result = FULL_SYNC_UNSAVED;
     if (result == FULL_SYNC_DONE) {
         result = FULL_SYNC_STOPPED;

@@ -270,6 +270,32 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
                                 "synchronized yet; the keys of 7001 are lost");
 }
 
+/* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
+Test(console_recovery, a_former_replica_with_the_keys_is_named)
+{
+    int primary = fake_cluster_find(model, 7001);
+    struct model_node *former = model->nodes[fake_cluster_find(model, 7005)];
+    char advice[1000];
+    say(7001, "master_replid:own\r\ndb0:keys=5461,expires=0\r\n");
+    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    set_saving(7001, "", "no");
+    set_saving(7004, "", "no");
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7001);
+    for (int has_synced = 0; has_synced <= 1; has_synced++) {
+        set_replica(ALL,
+            has_synced ? "master_replid:new\r\nlast_copy_replid:own\r\nlast_copy_file:saved.rdb"
+                       : "master_replid:own");
+        former->primary = model->nodes[fake_cluster_find(model, 7002)]->id;
+        former->shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+        struct recovery recovery = { .replica = MODEL_NOBODY, .lost_replica = MODEL_NOBODY };
+        recovery_advise(model, primary, &recovery, "", advice, sizeof advice);
+        cr_expect_not_null(
+            strstr(advice, has_synced ? "as saved.rdb" : "run SAVE on its former replica 7005"),
+            "%s", advice);
+    }
+}
+
 Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node_answers)
 {
     set_saving(7001, "", "no");
