@@ -116,8 +116,11 @@ static bool check_knows_command(struct bytes name)
 static bool check_aof_command(
     void *context, const struct bytes *argv, size_t argc, struct error *error)
 {
-    return check_knows_command(argv[0]) ||
-           error_set(error, "unknown command '%.*s'", BYTES_SHOWN(argv[0], 64));
+    const struct command_entry *container = NULL;
+    if (command_lookup_original(argv, (int)argc, &container))
+        return true;
+    return error_set(error, "unknown %s '%.*s'", container ? "subcommand of" : "command",
+        BYTES_SHOWN(argv[0], 64));
 }
 
 /* Says what truncating the file would remove. */

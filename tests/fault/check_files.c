@@ -85,6 +85,8 @@ Test(check_files, fix_refuses_what_truncating_cannot_repair)
     }
     file_write_text(increment, SET("a") "*1\r\n$7\r\nNO.SUCH\r\n");
     expect_check(1, "offset 27: unknown command 'NO.SUCH'", "y", "aof --fix " MANIFEST);
+    file_write_text(increment, SET("a") "*2\r\n$6\r\nXGROUP\r\n$6\r\nCREATX\r\n");
+    expect_check(1, "offset 27: unknown subcommand of 'XGROUP'", "", "aof " MANIFEST);
 
     file_write_text(increment, SET("a") "*3\r\n$3");
     file_append(node_path(node, MANIFEST), later, strlen(later));
