@@ -150,6 +150,7 @@ void cli_announce(struct cli *cli, const char *format, ...)
     buffer_vprintf(&line, format, args);
     va_end(args);
     cli_print(cli, "%.*s\n", (int)line.len, line.data);
+    fflush(stdout); /* the command may be killed */
     if (actions == NULL) {
         actions = json_array();
         cli_set(cli, "actions", actions);

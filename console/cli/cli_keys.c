@@ -570,6 +570,7 @@ json_t *cli_keys_about(
     const struct model *model = cli->model;
     json_t *about = operation_about_command(
         name, summary, json_pack("[s]", line), json_array(), json_array(), json_array());
+    json_object_set_new(about, "writes_keys", json_true());
     for (size_t i = 0; i < model->node_count; i++)
         if (node_id_is_set(&model->nodes[i]->id))
             json_object_set_new(

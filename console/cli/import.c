@@ -255,10 +255,11 @@ static int import_report(struct import *import, const struct cli_keys *total)
             import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,
-        import->replace ? ", but without --replace, so that newer values aren't overwritten. If a "
-                          "primary of this cluster has failed, it may have its old values again: "
-                          "only --replace overwrites those"
-                        : "");
+        import->replace
+            ? ". That overwrites all keys again, even if clients have changed them since. Without "
+              "--replace, and with slotctl resume, only missing keys are copied: those that "
+              "weren't overwritten yet keep their old values"
+            : "");
 }
 
 static int import_copy_all(void *context)

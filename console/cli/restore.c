@@ -257,8 +257,9 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     cli_set(cli, "doubtful", json_integer(restore->doubtful));
     bool kept = cli_room_report(&restore->room, &evictions);
     if (restore->left_out)
-        cli_announce(cli, "warning: keys were refused or skipped, and listed, before the restore "
-                          "was interrupted");
+        cli_announce(cli,
+            "warning: keys or functions were refused or skipped, and listed, before the restore "
+            "was interrupted");
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
@@ -290,7 +291,8 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             restore->replace ? "--replace --match KEY for each of them" : "--missing");
     if (restore->left_out)
         return cli_fail(cli, CLI_PROBLEM,
-            "the keys that were refused or skipped earlier may still have their old values\n"
+            "the keys or functions that were refused or skipped earlier may still have their old "
+            "values\n"
             "to overwrite all keys again, repeat the restore with --replace");
     if (refusal->text[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
@@ -320,6 +322,9 @@ static int restore_write(void *context)
 {
     struct restore *restore = context;
     struct cli_keys keys;
+    int code = restore_check_note(restore);
+    if (code != CLI_DONE)
+        return code;
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);
@@ -384,6 +389,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
         code = restore_do(restore);
     cli_functions_free(&restore->functions);
     json_decref(restore->primaries);
+    json_decref(restore->note);
     buffer_free(&restore->damage);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);

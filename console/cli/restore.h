@@ -47,6 +47,7 @@ struct restore {
     int64_t
         left_out; /* keys that earlier runs have skipped for that reason, or that were refused */
     json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
+    json_t *note;        /* owned; the saved progress on which the plan is based; NULL: none */
     struct error unsure; /* why restored keys may have been lost since; or empty */
 };
 
@@ -81,6 +82,9 @@ int restore_continue(struct restore *restore);
 void restore_find_unsure_primary(struct restore *restore);
 /* To be called before each key that is read. */
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
+/* Fails if the saved progress has changed since restore_continue. Call it when the operation's file
+ * is locked. Returns an exit code. */
+int restore_check_note(struct restore *restore);
 /* Call it after the last key of a pass, even of an interrupted one. Waits for all replies. */
 void restore_note_end(struct restore *restore, struct cli_keys *keys);
 /* Whether the key should be overwritten if it exists: not if the interrupted restore has written

@@ -47,6 +47,10 @@ json_t *restore_about(const struct restore *restore)
         restore->path);
     restore_write_command(restore, restore->room.accepted, &line);
     json_t *about = cli_keys_about(restore->cli, "restore", summary, line.data);
+    line.len = 0;
+    restore_write_command(restore, false, &line);
+    json_object_set_new(about, "identity", json_pack("[s]", line.data));
+    json_object_set(about, "primaries", restore->primaries); /* a note has no room for them */
     buffer_free(&line);
     return about;
 }
@@ -91,11 +95,14 @@ int restore_continue(struct restore *restore)
     struct buffer line = { 0 };
     int code = CLI_DONE;
     restore_write_command(restore, false, &line);
+    restore->primaries = cli_keys_list_primaries(cli->model);
     interrupted_read(cli->model, &entries);
     for (size_t i = 0; i < entries.count; i++) {
         const json_t *note = json_object_get(entries.items[i].state, "note");
         if (!restore_is_entry(restore, &entries.items[i], line.data))
             continue;
+        json_decref(restore->note);
+        restore->note = json_deep_copy(note);
         if ((uint64_t)json_integer_value(json_object_get(note, "files")) != restore->checksum) {
             if (note != NULL && cli->file != NULL)
                 code = cli_fail(cli, CLI_PROBLEM,
@@ -117,7 +124,7 @@ int restore_continue(struct restore *restore)
                 "resume %u --forget\", and restore with --missing instead of --replace\n",
                 restore_missing_rule, entries.items[i].number, entries.items[i].number);
             json_decref(restore->primaries);
-            restore->primaries = json_incref(json_object_get(note, "primaries"));
+            restore->primaries = json_incref(json_object_get(entries.items[i].about, "primaries"));
             restore_find_unsure_primary(restore);
             if (restore->unsure.text[0] != '\0')
                 cli_print(restore->cli, "warning: %s. To overwrite them, start the restore over\n",
@@ -129,16 +136,32 @@ int restore_continue(struct restore *restore)
     return code;
 }
 
+int restore_check_note(struct restore *restore)
+{
+    struct cli *cli = restore->cli;
+    const json_t *note = cli->file != NULL ? operation_file_get_note(cli->file) : restore->note;
+    if (note == restore->note || json_equal(note, restore->note))
+        return CLI_DONE;
+    if (note != NULL)
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was written, because another slotctl has worked on this restore since the "
+            "plan was made\n"
+            "to continue, run the same command again");
+    operation_file_undone(cli->file);
+    return cli_fail(cli, CLI_PROBLEM,
+        "nothing was written, because this restore was finished or forgotten since the plan was "
+        "made");
+}
+
 static void restore_note(struct restore *restore, const struct cli_keys *keys, int64_t written,
     int64_t begun, int64_t time)
 {
-    if (restore->primaries == NULL)
-        restore->primaries = cli_keys_list_primaries(restore->cli->model);
+    bool left_out = restore->left_out || restore->doubtful > 0 || keys->refused.count > 0 ||
+                    restore->too_large.count > 0 || restore->refusal.text[0] != '\0';
     operation_file_note(restore->cli->file,
-        json_pack("{s:O,s:I,s:I,s:I,s:I,s:b}", "primaries", restore->primaries, "files",
-            (json_int_t)restore->checksum, "written", (json_int_t)written, "begun",
-            (json_int_t)begun, "time", (json_int_t)time, "left_out",
-            restore->left_out || restore->doubtful > 0 || keys->refused.count > 0));
+        json_pack("{s:I,s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum, "written",
+            (json_int_t)written, "begun", (json_int_t)begun, "time", (json_int_t)time, "left_out",
+            left_out));
 }
 
 void restore_note_progress(struct restore *restore, struct cli_keys *keys)

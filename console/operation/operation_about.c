@@ -399,6 +399,9 @@ bool operation_about_collide(const json_t *one, const json_t *other, char *what,
         snprintf(what, size, "%s", format_slots(&slots).text);
     else if (operation_about_disturbs(one, other) || operation_about_disturbs(other, one))
         snprintf(what, size, "the same nodes");
+    else if (json_is_true(json_object_get(one, "writes_keys")) &&
+             operation_about_repeats(one, other))
+        snprintf(what, size, "the same keys");
     else
         return false;
     return true;
@@ -415,6 +418,9 @@ bool operation_about_repeats(const json_t *about, const json_t *earlier)
     size_t i;
     json_t *id;
     const json_t *command = json_object_get(about, "for_each_node");
+    if (json_is_true(json_object_get(about, "writes_keys")) &&
+        !operation_about_is_same_cluster(about, earlier))
+        return false; /* its command doesn't name any node */
     if (command == NULL || !json_equal(command, json_object_get(earlier, "for_each_node")))
         return json_equal(operation_about_work(about), operation_about_work(earlier));
     const json_t *synced = json_object_get(earlier, "full_sync");

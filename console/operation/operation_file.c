@@ -436,6 +436,11 @@ void operation_file_note(struct operation_file *file, json_t *note)
     }
 }
 
+const json_t *operation_file_get_note(const struct operation_file *file)
+{
+    return json_object_get(file->state, "note");
+}
+
 void operation_file_took_effect(struct operation_file *file)
 {
     if (file != NULL && json_object_get(file->state, "took_effect") == NULL) {

@@ -5,6 +5,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
+#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/stat.h>
@@ -567,6 +568,38 @@ Test(console_backup, restore_continues_exactly_where_ctrl_c_has_stopped_it, VARI
     cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
     cr_expect_eq(count_many(node, 1, "newer"), restored);
     cr_expect_eq(count_many(node, 1, "old"), 0);
+}
+
+/* Neither may start from the beginning, or leave its progress behind for `resume`. */
+Test(console_backup, only_one_slotctl_continues_a_restore, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once), *other = node_start_owner("");
+    const char *command = scratch_printf("restore %s --replace", folder("b"));
+    const char *restore = scratch_printf("-p %d --yes %s", node_port(node), command);
+    set_many(node, "saved");
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), folder("b")), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "FLUSHALL");
+    kill_after_some_keys(node, restore);
+    cr_expect_eq(slotctl("-p %d --yes %s", node_port(other), command), 0, "%s", slotctl_output);
+
+    struct terminal *terminal =
+        terminal_start(200, 24, "", "%s -p %d %s", console_path(), node_port(node), command);
+    terminal_wait(terminal, 30000, "Restore them?");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("second"), scratch_printf("%s --accept-loss", restore));
+    wait_until(30000, strstr(file_read(folder("second"), NULL) ?: "", "continuing") != NULL &&
+                          node_info_number(node, "blocked_clients") > 0);
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("working on the same keys"), "%s", slotctl_output);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, NULL, 0);
+
+    set_many(node, "newer");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, "was finished or forgotten");
+    terminal_end(terminal);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", node_port(node)), 1, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "newer"), MANY_KEYS);
 }
 
 /* Redis 7.0 refuses hashes with field expiration. Every twentieth key is one. */
