@@ -13,6 +13,10 @@ enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
+    struct finding_text first = { "" };
+    for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
+        if (recovery_has_orphaned_keys(model, i) && !recovery_is_last_copy(model, i))
+            first = recovery_advise_on_former_replica(model, i);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
         const struct model_event *loss = &model->log.losses[i];
         struct format at;
@@ -23,12 +27,13 @@ static void findings_find_lost_keys(
             finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "look for other copies before they are overwritten: RDB and append-only files "
+            "%slook for other copies before they are overwritten: RDB and append-only files "
             "on the shard's current and former nodes (slotd also keeps dump.rdb.replaced-*), and "
             "backups. slotctl "
             "restore FILE --missing restores "
             "keys from an RDB file. To remove this message, use :dismiss in the dashboard, or "
-            "slotctl check --dismiss");
+            "slotctl check --dismiss",
+            first.text);
     }
 }
 

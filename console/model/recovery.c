@@ -263,8 +263,45 @@ static const struct model_node *recovery_find_diverged_primary(
     return has_diverged ? model->nodes[index] : NULL;
 }
 
+bool recovery_has_orphaned_keys(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || !finding_has_figures(model->nodes[primary]) ||
+        !finding_has_figures(node) || node->figures.keys <= 0 || node->figures.link_up ||
+        node->figures.loading)
+        return false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *its = &model->nodes[i]->figures;
+        if (finding_has_figures(model->nodes[i]) && !its->replica &&
+            (strcmp(its->replid, node->figures.replid) == 0 ||
+                strcmp(its->replid2, node->figures.replid) == 0))
+            return false;
+    }
+    return true;
+}
+
+/* Without the lost primary's replication ID, any orphaned keys may be its own. */
+static int recovery_find_former_replica(const struct model *model, const struct model_node *lost)
+{
+    struct model_last_seen known = recovery_last_known(lost);
+    bool is_known = known.replid[0] != '\0';
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->shard != lost->shard &&
+            (recovery_has_orphaned_keys(model, i)
+                    ? !is_known || recovery_has_followed(lost, node)
+                    : is_known && finding_has_figures(node) &&
+                          strcmp(node->figures.copy_replid, known.replid) == 0))
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
 bool recovery_may_have_more(const struct model *model, int replica)
 {
+    if (model_has_other_data(model, model->nodes[replica]))
+        return recovery_has_orphaned_keys(model, replica);
     const struct model_node *primary = recovery_find_diverged_primary(model, model->nodes[replica]);
     if (primary == NULL)
         return false;
@@ -441,6 +478,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.rival != MODEL_NOBODY && model->nodes[recovery.rival]->figures_at == 0)
         recovery.copy = RECOVERY_OLD_COPY;
     recovery.disk = recovery_disk_beside(node, recovery.copy);
+    recovery.former_replica = recovery.copy != RECOVERY_FULL_COPY
+                                  ? recovery_find_former_replica(model, node)
+                                  : MODEL_NOBODY;
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;

@@ -36,6 +36,9 @@ struct recovery {
     bool lost_has_more;
     /* Another replica that answers, and may have keys that `replica` lacks; or MODEL_NOBODY. */
     int rival;
+    /* A node that has moved to another shard, and may have more of the keys than `replica`, in
+     * memory or in a file; or MODEL_NOBODY. */
+    int former_replica;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
     /* The primary may since have saved all that such a replica has, and more: it isn't
@@ -96,6 +99,9 @@ bool recovery_is_last_copy(const struct model *model, int replica);
  * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
+/* Whether the replica is about to synchronize with a primary that answers, and has keys from a
+ * history that no such primary has. It may have come from a shard that has lost them since. */
+bool recovery_has_orphaned_keys(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
  * or is the last copy, or its primary is running but can't be asked what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);

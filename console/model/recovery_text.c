@@ -159,6 +159,10 @@ struct finding_text recovery_describe_loss(
         len += text_print(text.text + len, sizeof text.text - len, "; %s",
             json == REPLICA_JSON_LACKS ? "any JSON documents may be lost too"
                                        : "JSON documents may be lost or differ");
+    if (recovery->former_replica != MODEL_NOBODY)
+        len += text_print(text.text + len, sizeof text.text - len,
+            " (%s may still have them: see slotctl check first)",
+            finding_node_name(model, recovery->former_replica).text);
     if (recovery->lost_has_more)
         recovery_describe_lost_replica(
             model, recovery->lost_replica, text.text + len, sizeof text.text - len);
@@ -338,43 +342,33 @@ static struct finding_text recovery_name_lost_replicas(
     return text;
 }
 
-/* What to do first if a replica that has moved to another shard still has the primary's keys, as a
- * sentence that the next one follows. Empty: none has. */
-static struct finding_text recovery_advise_on_former_replica(const struct model *model, int primary)
+struct finding_text recovery_advise_on_former_replica(const struct model *model, int replica)
 {
-    const struct model_node *lost = model->nodes[primary];
-    struct model_last_seen known = recovery_last_known(lost);
-    struct finding_text text = { "" };
+    const struct model_figures *figures = &model->nodes[replica]->figures;
+    struct finding_text text;
     struct format keys;
-    for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (node->shard == lost->shard || !finding_has_figures(node) || known.replid[0] == '\0')
-            continue;
-        if (node->replica && node->figures.keys > 0 && !node->figures.link_up &&
-            recovery_has_followed(lost, node))
-            text_print(text.text, sizeof text.text,
-                "first run SAVE on its former replica %s, and copy the RDB file for slotctl "
-                "restore FILE "
-                "--missing: it has %s of this shard until it synchronizes with its new primary. "
-                "Then ",
-                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
-        else if (strcmp(node->figures.copy_replid, known.replid) == 0)
-            text_print(text.text, sizeof text.text,
-                "its former replica %s has saved %s of this shard as %.100s: keep that file for "
-                "slotctl restore "
-                "FILE --missing. Then ",
-                finding_node_name(model, i).text, format_keys(&keys, node->figures.copy_keys),
-                node->figures.copy_file);
-    }
+    if (recovery_has_orphaned_keys(model, replica))
+        text_print(text.text, sizeof text.text,
+            "first run SAVE on replica %s, and copy its RDB file for slotctl restore FILE "
+            "--missing: it has %s "
+            "that may be from this shard, and deletes them when it synchronizes. Then ",
+            finding_node_name(model, replica).text, format_keys(&keys, figures->keys));
+    else
+        text_print(text.text, sizeof text.text,
+            "its former replica %s has saved %s of this shard as %.100s: keep that file for "
+            "slotctl restore FILE --missing. Then ",
+            finding_node_name(model, replica).text, format_keys(&keys, figures->copy_keys),
+            figures->copy_file);
     return text;
 }
 
 /* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
-static struct finding_text recovery_describe_leftovers(const struct model *model, int primary)
+static struct finding_text recovery_describe_leftovers(
+    const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text = { "" };
-    if (recovery_advise_on_former_replica(model, primary).text[0] != '\0')
-        return (struct finding_text){ ", except for that former replica" };
+    if (recovery->former_replica != MODEL_NOBODY)
+        return (struct finding_text){ ", except perhaps for that replica" };
     for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++)
         if (i != primary &&
             slot_set_overlaps(&model->nodes[i]->leftovers, &model->nodes[primary]->slots))
@@ -403,10 +397,10 @@ static void recovery_advise_start(const struct model *model, int primary,
             "start %s again to serve these slots. Its keys are lost, unless SHUTDOWN SAVE has "
             "written "
             "an RDB file: it saves nothing to disk by itself, and no other node has them%s%s",
-            name.text, copy.text, recovery_describe_leftovers(model, primary).text);
+            name.text, copy.text, recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
         text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
-            recovery_describe_leftovers(model, primary).text);
+            recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
@@ -520,8 +514,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     const char *command, char *text, size_t size)
 {
     size_t len = 0;
-    if (recovery->copy != RECOVERY_FULL_COPY)
-        len = text_print(text, size, "%s", recovery_advise_on_former_replica(model, primary).text);
+    if (recovery->former_replica != MODEL_NOBODY)
+        len = text_print(text, size, "%s",
+            recovery_advise_on_former_replica(model, recovery->former_replica).text);
     if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
             capacity_describe_eviction(model, recovery->replica).text);

@@ -71,6 +71,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             int shard = model->nodes[i]->shard;
             bool is_alone = recovery.replica == MODEL_NOBODY &&
                             recovery.lost_replica == MODEL_NOBODY &&
+                            recovery.former_replica == MODEL_NOBODY &&
                             (shard < 0 || model->shards[shard].primary == i);
             text_print(why, sizeof why,
                 "%s may have the keys of these slots, and will delete them if another node owns "

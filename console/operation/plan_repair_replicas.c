@@ -1,6 +1,7 @@
 /* Repairs of replication. */
 #include "console/model/findings.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
 #include "console/operation/plan_build.h"
@@ -58,8 +59,11 @@ bool plan_repair_replica(const struct repair *repair)
             on_one_host ? " on another host" : "", repair->finding->name);
     int others = model_find_id(model, &model->nodes[other]->primary);
     repair->plan->has_price = true;
-    plan_note(repair->plan, "until the data is copied, %s has no replica",
-        finding_node_name(model, others).text);
+    plan_note(repair->plan, "until the data is copied, %s has no replica%s",
+        finding_node_name(model, others).text,
+        recovery_saves_nothing(model->nodes[others])
+            ? ", and it saves nothing to disk: make a backup first"
+            : "");
     plan_repair_hand_replica(repair, other, primary);
     plan_repair_hand_replica(repair, own, others);
     return true;

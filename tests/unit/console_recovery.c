@@ -271,29 +271,42 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
 }
 
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
-Test(console_recovery, a_former_replica_with_the_keys_is_named)
+static void lose_after_a_move(const char *primary, const char *former)
 {
-    int primary = fake_cluster_find(model, 7001);
-    struct model_node *former = model->nodes[fake_cluster_find(model, 7005)];
-    char advice[1000];
-    say(7001, "master_replid:own\r\ndb0:keys=5461,expires=0\r\n");
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7005)];
+    say(7001, primary);
+    say(7002, "role:master\r\nmaster_replid:other\r\ndb0:keys=5461,expires=0\r\n");
     say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
     set_saving(7001, "", "no");
     set_saving(7004, "", "no");
+    set_replica(ALL, former);
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7001);
-    for (int has_synced = 0; has_synced <= 1; has_synced++) {
-        set_replica(ALL,
-            has_synced ? "master_replid:new\r\nlast_copy_replid:own\r\nlast_copy_file:saved.rdb"
-                       : "master_replid:own");
-        former->primary = model->nodes[fake_cluster_find(model, 7002)]->id;
-        former->shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
-        struct recovery recovery = { .replica = MODEL_NOBODY, .lost_replica = MODEL_NOBODY };
-        recovery_advise(model, primary, &recovery, "", advice, sizeof advice);
-        cr_expect_not_null(
-            strstr(advice, has_synced ? "as saved.rdb" : "run SAVE on its former replica 7005"),
-            "%s", advice);
-    }
+    node->primary = model->nodes[fake_cluster_find(model, 7002)]->id;
+    node->shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+}
+
+static void expect_recovery_advice(const char *part, bool expected)
+{
+    int primary = fake_cluster_find(model, 7001);
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    char advice[1000];
+    recovery_advise(model, primary, &recovery, "", advice, sizeof advice);
+    cr_expect_eq(strstr(advice, part) != NULL, expected, "%s", advice);
+}
+
+Test(console_recovery, a_former_replica_with_the_keys_is_named)
+{
+    lose_after_a_move("master_replid:own", "master_replid:own");
+    expect_recovery_advice("run SAVE on replica 7005", true);
+    cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
+    lose_after_a_move("role:master", "master_replid:own");
+    expect_recovery_advice("run SAVE on replica 7005", true);
+    lose_after_a_move("master_replid:own", "master_replid:other");
+    expect_recovery_advice("7005", false);
+    lose_after_a_move("master_replid:own",
+        "master_replid:other\r\nlast_copy_replid:own\r\nlast_copy_file:saved.rdb");
+    expect_recovery_advice("as saved.rdb", true);
 }
 
 Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node_answers)
