@@ -70,6 +70,7 @@ bool majority_advise(
     struct recovery recovery = { .replica = risk->replicas[other],
         .lost_replica = MODEL_NOBODY,
         .rival = MODEL_NOBODY,
+        .former_replica = MODEL_NOBODY,
         .copy = RECOVERY_OLD_COPY };
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
     struct error reason;
