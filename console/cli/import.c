@@ -20,6 +20,7 @@
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/operation_about.h"
+#include "console/operation/operation_file.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,7 +28,8 @@
 enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW, IMPORT_ACCEPT_LOSS };
 
 enum {
-    GROUP_BYTES = 16 * 1024 * 1024, /* a larger group makes the next one smaller */
+    /* Of the values that are requested at once. The replies count toward the source's maxmemory. */
+    PART_BYTES = 1024 * 1024,
     ATTEMPTS = 5,
     PAUSE_MS = 1000, /* between attempts */
 };
@@ -47,28 +49,52 @@ static void import_write_value(struct import *import, const struct import_key *k
         &(struct cli_key_times){ .expiry = key->expiry, .idle = -1, .freq = -1 });
 }
 
-void import_copy_group(struct import *import, size_t count)
+/* Returns the bytes of the values. */
+static size_t import_copy_part(struct import *import, struct import_key *keys, size_t count)
 {
     size_t bytes = 0;
-    for (size_t i = 0; i < count; i++)
-        import->keys[i] = (struct import_key){ .import = import, .name = import->keys[i].name };
-    import_read_values(import, count);
+    import_read_values(import, keys, count);
     for (size_t i = 0; i < count; i++) {
-        import->keys[i].gone = import->keys[i].value == NULL;
-        import->strays += import->keys[i].gone && import->keys[i].elsewhere && !import->changed;
-        if (!import->keys[i].gone) {
+        keys[i].gone = keys[i].value == NULL;
+        import->strays += keys[i].gone && keys[i].elsewhere && !import->changed;
+        if (!keys[i].gone) {
             if (import->failure[0] == '\0')
-                import_write_value(import, &import->keys[i]);
-            bytes += import->keys[i].value->len;
-            freeReplyObject(import->keys[i].value);
+                import_write_value(import, &keys[i]);
+            bytes += keys[i].value->len;
+            freeReplyObject(keys[i].value);
         }
     }
     if (!cli_keys_finish(import->written)) /* while we read from the source, nothing is sent */
         import_keep_failure(import, import->written->failure);
-    if (bytes > GROUP_BYTES && import->group > 1)
-        import->group /= 2;
-    else if (bytes < GROUP_BYTES / 4 && import->group < IMPORT_GROUP_MAX)
-        import->group = import->group * 2 < IMPORT_GROUP_MAX ? import->group * 2 : IMPORT_GROUP_MAX;
+    return bytes;
+}
+
+/* How many of the keys fit into PART_BYTES; at least one. */
+static size_t import_count_part(
+    const struct import *import, const struct import_key *keys, size_t count)
+{
+    int64_t left = PART_BYTES;
+    for (size_t i = 0; i < count; i++) {
+        int64_t bytes = keys[i].bytes >= 0 ? keys[i].bytes : import->key_bytes;
+        if (bytes > left)
+            return i > 0 ? i : 1;
+        left -= bytes;
+    }
+    return count;
+}
+
+void import_copy_group(struct import *import, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        import->keys[i] =
+            (struct import_key){ .import = import, .name = import->keys[i].name, .bytes = -1 };
+    import_read_sizes(import, count);
+    for (size_t at = 0, part; at < count && import->failure[0] == '\0' && !import->outdated;
+         at += part) {
+        part = import_count_part(import, &import->keys[at], count - at);
+        int64_t average = (int64_t)(import_copy_part(import, &import->keys[at], part) / part);
+        import->key_bytes = average > import->key_bytes / 2 ? average : import->key_bytes / 2;
+    }
 }
 
 /* --- all keys --- */
@@ -78,7 +104,7 @@ void import_copy_group(struct import *import, size_t count)
 static size_t import_copy_names(struct import *import, const redisReply *names, size_t first)
 {
     size_t count = 0, seen = 0;
-    while (count < import->group && first + seen < names->elements) {
+    while (count < IMPORT_GROUP_MAX && first + seen < names->elements) {
         struct bytes *name = &import->keys[count].name;
         count += reply_text(names->element[first + seen++], name) &&
                  cli_keys_wants(import->written, *name);
@@ -230,6 +256,25 @@ static void import_check_plan(struct import *import)
                                     "--follow could overwrite them");
 }
 
+/* With --follow, the source has clients, for which evictions may be normal. */
+static void import_report_evictions(struct import *import)
+{
+    struct format keys;
+    struct error text;
+    int64_t count = import_count_evictions(import);
+    if (count == 0)
+        return;
+    error_set(&text,
+        "the source has evicted %s in the meantime, so this cluster may lack them too. Reading "
+        "keys needs "
+        "some memory there, which counts toward its maxmemory",
+        format_keys(&keys, count));
+    if (import->follow || import->refusal.text[0] != '\0')
+        cli_announce(import->cli, "warning: %s", text.text);
+    else
+        import->refusal = text;
+}
+
 /* Returns the exit code. */
 static int import_report(struct import *import, const struct cli_keys *total)
 {
@@ -238,8 +283,11 @@ static int import_report(struct import *import, const struct cli_keys *total)
     if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
     cli_set(cli, "refused", json_integer(total->refused.count));
-    if (import->failure[0] == '\0' && total->refused.count > 0)
+    if (import->failure[0] == '\0' && total->refused.count > 0) {
+        if (import->replace) /* `resume` would skip their old values, and succeed */
+            operation_file_undone(cli->file);
         return cli_keys_fail_refused(cli, total);
+    }
     if (import->failure[0] == '\0' && import->strays > 0 && !import->follow &&
         import->refusal.text[0] == '\0')
         import->refusal = import_describe_strays(import);
@@ -274,6 +322,7 @@ static int import_copy_all(void *context)
     import_check_plan(import);
     if (import->failure[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "nothing was written, because %s", import->failure);
+    import_count_evictions(import);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
         import_read_functions(import);
@@ -305,6 +354,8 @@ static int import_copy_all(void *context)
             "%s that could not be copied",
             format_keys(&count, import->strays));
     import_follow_free(follow);
+    if (import->failure[0] == '\0')
+        import_report_evictions(import);
     return import_report(import, &total);
 }
 
@@ -432,7 +483,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
     struct import *import = memory_alloc_zeroed(1, sizeof *import);
     import->cli = import->room.cli = cli;
     import->room.accepted = arguments->values[IMPORT_ACCEPT_LOSS] != NULL;
-    import->group = IMPORT_GROUP_MAX;
+    import->key_bytes = PART_BYTES;
     import->name = arguments->words[0];
     import->match = arguments->values[IMPORT_MATCH];
     import->replace = arguments->values[IMPORT_REPLACE] != NULL;
@@ -449,6 +500,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
                    : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);
     import_disconnect(import);
+    json_decref(import->evicted);
     cli_room_free(&import->room);
     free(import);
     return code;
@@ -476,7 +528,9 @@ const struct cli_command import_command = {
     .description =
         "SOURCE is a single server or any node of a cluster, given as HOST:PORT or "
         "redis://USER:PASSWORD@HOST:PORT. @NAME takes the address, password and certificates from "
-        "~/.config/slotctl/config. --map applies to the source, too. The source keeps its keys. "
+        "~/.config/slotctl/config. --map applies to the source, too. The source keeps its keys, "
+        "but needs about 2 MB and the size of its largest key free below maxmemory; evictions "
+        "there are reported. "
         "Stop its clients first, or use "
         "--follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "

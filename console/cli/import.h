@@ -11,7 +11,7 @@
 #include <hiredis/hiredis.h>
 
 enum {
-    IMPORT_GROUP_MAX = 500, /* keys that are read together */
+    IMPORT_GROUP_MAX = 500, /* keys whose sizes are read together */
     IMPORT_SOURCES_MAX = 1000,
 };
 
@@ -20,6 +20,7 @@ struct import_follow;
 struct import_key {
     struct import *import;
     struct bytes name; /* belongs to the caller of import_copy_group */
+    int64_t bytes;     /* that it needs at the source; -1: not known */
     redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
     int64_t expiry;    /* milliseconds since 1970; 0: none */
     bool read;         /* value and expiry were read consistently */
@@ -57,7 +58,9 @@ struct import {
     struct cli_keys *written;
     int64_t done; /* keys copied before */
     struct import_key keys[IMPORT_GROUP_MAX];
-    size_t group;         /* how many keys the next group may have */
+    int64_t key_bytes;    /* the estimate for a key of unknown size */
+    bool no_sizes;        /* the source has refused MEMORY USAGE */
+    json_t *evicted;      /* owned; evicted_keys by address, at the last import_count_evictions */
     size_t waiting;       /* for answers */
     bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
     bool no_transactions; /* the source has refused one */
@@ -100,6 +103,8 @@ void import_find_primaries(struct import *import);
 void import_check_sources(struct import *import);
 /* Whether a node of the source has restarted since the last call. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
+/* How many keys the sources have evicted since the last call, as far as they report that. */
+int64_t import_count_evictions(struct import *import);
 /* Counts the keys of each database again, which adds those that were empty before. Fails if the
  * cluster lacks one. Call this before a scan. */
 void import_find_databases(struct import *import);
@@ -124,14 +129,16 @@ int64_t import_count_hidden_keys(struct import *import);
 
 /* --- import_read.c --- */
 
-/* Reads the values and expiries of the first `count` of import->keys from import->source, or from
+/* Reads the sizes of the first `count` of import->keys, if import->source reports them. */
+void import_read_sizes(struct import *import, size_t count);
+/* Reads the values and expiries of some of import->keys from import->source, or from
  * the node that has them now. Some stay unread after a failure, or if import->outdated is set. */
-void import_read_values(struct import *import, size_t count);
+void import_read_values(struct import *import, struct import_key *keys, size_t count);
 
 /* --- import.c --- */
 
 /* Copies the first `count` of import->keys, whose names the caller has set, to import->written, and
- * waits for the answers. count is at most import->group. */
+ * waits for the answers. count is at most IMPORT_GROUP_MAX. */
 void import_copy_group(struct import *import, size_t count);
 /* Copies all keys that cli_keys_wants; a `write` for cli_keys_write_all. */
 void import_copy_sources(void *import, struct cli_keys *keys);

@@ -172,7 +172,7 @@ static void follow_copy_database(struct follow_source *source, uint64_t number, 
     import_open_source(import, &source->address, (unsigned)number);
     for (void *at = json_object_iter(names); at != NULL && import->failure[0] == '\0';) {
         size_t count = 0;
-        for (; at != NULL && count < import->group; at = json_object_iter_next(names, at))
+        for (; at != NULL && count < IMPORT_GROUP_MAX; at = json_object_iter_next(names, at))
             import->keys[count++].name =
                 (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) };
         import_copy_group(import, count);

@@ -198,16 +198,41 @@ static void import_read_clock(struct import *import)
         freeReplyObject(reply);
 }
 
-void import_read_values(struct import *import, size_t count)
+static void import_on_size(void *context, struct client_answer *answer)
+{
+    struct import_key *key = context;
+    struct reply_redirect redirect;
+    key->import->waiting--;
+    if (answer->reply == NULL)
+        import_keep_failure(key->import, answer->error);
+    else if (answer->error == NULL)
+        key->bytes = answer->reply->type == REDIS_REPLY_INTEGER ? answer->reply->integer : 0;
+    else if (!reply_redirect_parse(answer->reply, &redirect))
+        key->import->no_sizes = true;
+}
+
+void import_read_sizes(struct import *import, size_t count)
+{
+    int64_t limit = cli_request_ms(import->cli);
+    for (size_t i = 0; i < count && !import->no_sizes; i++) {
+        struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), import->keys[i].name };
+        import->waiting++;
+        client_node_send(
+            import->source, argv, 3, limit > 0 ? limit : READ_MS, import_on_size, &import->keys[i]);
+    }
+    client_run_until(import->client, import_has_answers, import, -1);
+}
+
+void import_read_values(struct import *import, struct import_key *keys, size_t count)
 {
     if (import->old)
         import_read_clock(import);
     for (size_t i = 0; i < count; i++)
-        import_send_read(import->source, &import->keys[i]);
+        import_send_read(import->source, &keys[i]);
     client_run_until(import->client, import_has_answers, import, -1);
     for (size_t i = 0; i < count && import->failure[0] == '\0' && !import->outdated; i++) {
-        import_read_again(import, &import->keys[i]);
-        if (import->keys[i].elsewhere && !import->changed && ++import->elsewhere % LOOK_KEYS == 0 &&
+        import_read_again(import, &keys[i]);
+        if (keys[i].elsewhere && !import->changed && ++import->elsewhere % LOOK_KEYS == 0 &&
             import->failure[0] == '\0')
             import_look_at_owners(import); /* after a failover it is quicker to start over */
     }

@@ -431,6 +431,31 @@ bool import_has_restarted(struct import *import)
     return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
+int64_t import_count_evictions(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("stats") }, info;
+    json_t *before = import->evicted;
+    int64_t sum = 0;
+    import->evicted = json_object();
+    for (size_t i = 0; i < import->source_count; i++) {
+        char address[ADDRESS_TEXT_MAX];
+        struct error error;
+        address_format(address, &import->sources[i]);
+        import_open_source(import, &import->sources[i], 0);
+        redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+        int64_t count =
+            reply_text(reply, &info) ? reply_field_number(info, "evicted_keys", -1) : -1;
+        const json_t *earlier = json_object_get(before, address);
+        if (count >= 0)
+            json_object_set_new(import->evicted, address, json_integer(count));
+        if (earlier != NULL && count > json_integer_value(earlier))
+            sum += count - json_integer_value(earlier);
+        freeReplyObject(reply);
+    }
+    json_decref(before);
+    return sum;
+}
+
 void import_find_databases(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;

@@ -360,6 +360,37 @@ Test(console_backup, import_continues_after_a_value_that_is_too_large, VARIANT_T
     node_expect(target, "2000", "DBSIZE");
 }
 
+static void import_makes_the_source_evict_nothing(void)
+{
+    struct node *source = node_start("rdbcompression no\nmaxmemory-policy allkeys-lru\n"),
+                *target = node_start_owner("");
+    node_text(source, "EVAL %s 0", "for i = 1, 100 do redis.call('SETRANGE', i, 400000, 'x') end");
+    int64_t used = node_info_number(source, "used_memory");
+    node_expect(source, "OK", "CONFIG SET maxmemory %lld", (long long)used + 6000000);
+    for (int has_sizes = 1; has_sizes >= 0; has_sizes--) {
+        node_expect(source, "OK", "ACL SETUSER default %s", has_sizes ? "+memory" : "-memory");
+        cr_expect_eq(
+            slotctl("-p %d --yes import %s --replace", node_port(target), node_address(source)), 0,
+            "%s", slotctl_output);
+        node_expect(source, "100", "DBSIZE");
+        node_expect(target, "100", "DBSIZE");
+    }
+
+    node_expect(target, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("output"),
+        scratch_printf("-p %d --yes import %s", node_port(target), node_address(source)));
+    wait_until(30000, node_info_number(target, "blocked_clients") > 0);
+    node_expect(source, "OK", "CONFIG SET maxmemory %lld", (long long)used - 6000000);
+    wait_until(30000, node_integer(source, "DBSIZE") < 100);
+    node_expect(target, "OK", "CLIENT UNPAUSE");
+    int status;
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("output"), NULL);
+    cr_expect(status != 0 && strstr(output, "the source has evicted") != NULL, "%s", output);
+}
+
+TEST_BOTH(console_backup, import_makes_the_source_evict_nothing, VARIANT_TEST)
+
 Test(console_backup, restore_fails_if_a_file_changes_after_its_check, CASE_TEST)
 {
     struct node *source = node_start(""), *target = node_start_owner("");
