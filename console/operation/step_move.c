@@ -29,6 +29,7 @@ void step_move_free(struct step_move *move)
         free(move->slots[i].argv);
         buffer_free(&move->slots[i].conflict);
         buffer_free(&move->slots[i].value);
+        buffer_free(&move->slots[i].keyspace);
         if (move->slots[i].timer != NULL)
             event_free(move->slots[i].timer);
     }
@@ -66,6 +67,7 @@ static void step_move_begin_slot(
     free(slot->argv);
     buffer_free(&slot->conflict);
     buffer_free(&slot->value);
+    buffer_free(&slot->keyspace);
     *slot = (struct moving_slot){
         .operation = operation, .busy = true, .number = number, .timer = slot->timer
     };
@@ -218,7 +220,7 @@ bool step_move_is_cluster_down(const char *error)
 const char step_move_in_migration[] =
     "it is part of a running atomic slot migration (see slotctl status). Wait until it finishes";
 
-/* Puts errors in the user's terms: SETSLOT refused during an atomic migration, and OOM. */
+/* Puts errors in the user's terms: refusals of SETSLOT, and OOM. */
 static const char *step_move_explain(const char *error)
 {
     if (error == NULL)
@@ -226,6 +228,9 @@ static const char *step_move_explain(const char *error)
     if (strstr(error, "Slot export in progress") || strstr(error, "Slot import in progress") ||
         strstr(error, "in an active atomic slot migration"))
         return step_move_in_migration;
+    if (strstr(error, "I don't know about node"))
+        return "it doesn't know the other node, perhaps because of CLUSTER FORGET. Run slotctl fix "
+               "before you continue";
     if (strstr(error, "OOM command not allowed"))
         return "OOM: the target has reached its maxmemory. Unless its policy is noeviction, it may "
                "already have evicted keys: see its evicted_keys";

@@ -26,8 +26,9 @@ struct moving_slot {
     unsigned keys_moved;
     bool has_uncounted; /* a MIGRATE that failed may have moved more keys */
 
-    unsigned database;   /* whose keys are moving: one after the other */
-    bool wrong_database; /* the source didn't take the last SELECT */
+    unsigned database;      /* whose keys are moving: one after the other */
+    struct buffer keyspace; /* owned: the source's INFO keyspace after database 0 had moved */
+    bool wrong_database;    /* the source didn't take the last SELECT */
 
     struct bytes *argv;     /* owned: the MIGRATE that waits or runs; NULL: none */
     bool listed;            /* argv isn't a MIGRATE, but has all keys of the slot */
@@ -41,6 +42,7 @@ struct moving_slot {
     char failure[400];      /* why the last MIGRATE failed for good */
     bool closed;            /* the slot failed, but isn't open */
     size_t argc, keys;      /* of that MIGRATE: arguments, and keys among them */
+    unsigned wanted;        /* keys that were requested for it */
     bool last_keys;         /* it has all keys that were left */
     bool migrating;         /* it runs */
     unsigned queue_number;  /* the lowest runs next; 0: it doesn't wait */

@@ -36,6 +36,17 @@ static unsigned step_database_find(struct bytes info, unsigned last)
     return next;
 }
 
+static void step_database_continue(struct moving_slot *slot)
+{
+    slot->database = step_database_find(buffer_bytes(&slot->keyspace), slot->database);
+    if (slot->database == 0) {
+        step_move_slot_close(slot);
+        return;
+    }
+    slot->operation->move->selects = true;
+    step_move_slot_continue(slot);
+}
+
 static void step_database_on_keyspace(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -45,21 +56,21 @@ static void step_database_on_keyspace(
         step_move_slot_failed(slot, node, "INFO keyspace", error);
         return;
     }
-    slot->database = step_database_find(info, slot->database);
-    if (slot->database == 0) {
-        step_move_slot_close(slot);
-        return;
-    }
-    operation->move->selects = true;
-    step_move_slot_continue(slot);
+    slot->keyspace.len = 0;
+    buffer_append(&slot->keyspace, info.data, info.len);
+    buffer_terminate(&slot->keyspace);
+    step_database_continue(slot);
 }
 
-/* A migrating slot gets no new keys, so it is enough to look once in each database. */
+/* A migrating slot gets no new keys, so it is enough to list the databases once, and to look once
+ * in each. */
 void step_move_next_database(struct moving_slot *slot)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") };
     int source = slot->operation->move->source;
-    if (slot->operation->move->databases)
+    if (slot->database != 0)
+        step_database_continue(slot);
+    else if (slot->operation->move->databases)
         step_ask(slot->operation, source, STEP_TRIES, LIMIT_MS, step_database_on_keyspace, slot,
             argv, 2);
     else

@@ -31,6 +31,7 @@ enum {
     MIGRATE_TRIES = 6,        /* in a row */
     CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
     VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
+    MIGRATE_BYTES = 8 << 20,  /* of its keys, roughly */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
@@ -452,9 +453,27 @@ bool step_move_is_key_list(const redisReply *reply)
     return true;
 }
 
-static unsigned step_slot_batch_size(const struct operation *operation)
+/* The average size of the slot's keys in bytes, or else that of the source's keys; 0: unknown. */
+static int64_t step_slot_key_bytes(const struct moving_slot *slot)
 {
+    const struct operation *operation = slot->operation;
+    const struct model *model = operation->options.model;
+    int source = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
+    if (model->slot_keys[slot->number] > 0 && model->slot_bytes[slot->number] > 0)
+        return model->slot_bytes[slot->number] / model->slot_keys[slot->number];
+    const struct model_figures *figures =
+        source != MODEL_NOBODY ? &model->nodes[source]->figures : NULL;
+    return figures != NULL && figures->keys > 0 ? figures->dataset / figures->keys : 0;
+}
+
+/* Redis and Valkey answer no other node during a MIGRATE, so a long one causes a failover. */
+static unsigned step_slot_batch_size(const struct moving_slot *slot)
+{
+    const struct operation *operation = slot->operation;
     unsigned wanted = operation->options.migrate_keys;
+    int64_t bytes = step_slot_key_bytes(slot);
+    if (bytes > MIGRATE_BYTES / wanted)
+        wanted = bytes < MIGRATE_BYTES ? (unsigned)(MIGRATE_BYTES / bytes) : 1;
     int64_t rate = client_options(operation->client)->move_rate;
     if (rate > 0 && rate < wanted)
         wanted = (unsigned)rate;
@@ -484,7 +503,7 @@ static void step_slot_on_keys(
         step_slot_ask(slot, operation->move->target, 1, step_slot_on_announced, "SETSLOT",
             "IMPORTING", step_slot_node_id(operation, operation->move->source));
     } else {
-        slot->last_keys = reply->elements < step_slot_batch_size(operation);
+        slot->last_keys = reply->elements < slot->wanted;
         step_slot_queue_migrate(slot, reply);
     }
 }
@@ -494,7 +513,8 @@ static void step_slot_fetch_keys(struct moving_slot *slot)
     char count[16];
     if (step_move_wait_if_paused(slot, step_slot_fetch_keys))
         return;
-    snprintf(count, sizeof count, "%u", step_slot_batch_size(slot->operation));
+    slot->wanted = step_slot_batch_size(slot);
+    snprintf(count, sizeof count, "%u", slot->wanted);
     step_move_slot_select(slot, slot->operation->move->source);
     /* A second try would have another connection, which doesn't know of the SELECT. */
     step_slot_ask(slot, slot->operation->move->source,

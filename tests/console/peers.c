@@ -443,6 +443,20 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     node_expect(primary, "newest", "GET key");
 }
 
+Test(console_peers, large_keys_move_a_few_at_a_time, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0];
+    for (int key = 0; key < 10; key++)
+        node_text(source, "SETRANGE {06S}%d 3000000 x", key);
+    expect_done(
+        "-p %d --yes reshard --to %d --range 0", node_port(source), node_port(cluster->nodes[1]));
+    const char *calls = strstr(node_text(source, "INFO commandstats"), "cmdstat_migrate:calls=");
+    cr_expect_geq(atoi(strchr(calls, '=') + 1), 5);
+    node_expect(cluster->nodes[1], "10", "DBSIZE");
+}
+
 Test(console_peers, a_conflict_names_its_database, VARIANT_TEST)
 {
     cluster = cluster_start(2, 0, "cluster-databases 4\n");
