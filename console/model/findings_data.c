@@ -69,7 +69,8 @@ static void findings_find_saved_keys(
         finding_advise(finding,
             "if keys are missing, run slotctl restore FILE --missing with %s from its working "
             "directory, and with any earlier copies there. This also brings back keys that clients "
-            "have deleted",
+            "have deleted. If values have gone back to older ones, use --replace instead, which "
+            "also undoes later changes",
             figures->copy_file);
     }
 }

@@ -77,15 +77,14 @@ static void findings_find_denied(
     finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
 }
 
-/* A node of the shard that is running but doesn't answer: its primary, or else the replica with the
+/* A node of the shard that is running but doesn't answer: its primary, or else the one with the
  * most data; MODEL_NOBODY: there is none. */
 static int findings_stuck_node(const struct model *model, const struct model_node *primary)
 {
     int replicas[MODEL_REPLICAS_MAX], stuck = MODEL_NOBODY;
     if (primary->contact == MODEL_NO_ANSWER)
         return model_find_id(model, &primary->id);
-    unsigned count =
-        primary->shard >= 0 ? model_shard_replicas(model, primary->shard, replicas) : 0;
+    unsigned count = recovery_list_lost(model, model_find_id(model, &primary->id), replicas);
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *node = model->nodes[replicas[r]];
         if (node->contact == MODEL_NO_ANSWER &&
@@ -99,7 +98,9 @@ static int findings_stuck_node(const struct model *model, const struct model_nod
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
-    bool alone = recovery->replica == MODEL_NOBODY && recovery->lost_replica == MODEL_NOBODY;
+    bool alone =
+        recovery->replica == MODEL_NOBODY &&
+        (recovery->lost_replica == MODEL_NOBODY || !model->nodes[recovery->lost_replica]->replica);
     char command[sizeof finding->advice];
     if (recovery->replica != MODEL_NOBODY)
         finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
@@ -201,7 +202,8 @@ static void findings_advise_takeover(
     else if (model_node_responds(primary))
         finding_advise(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
-    else if (stuck != MODEL_NOBODY && (recovery.replica == MODEL_NOBODY || !recovery.has_votes))
+    else if (stuck != MODEL_NOBODY && (recovery.replica == MODEL_NOBODY || !recovery.has_votes ||
+                                          (stuck != index && recovery.copy != RECOVERY_FULL_COPY)))
         finding_advise(finding,
             "check the process of %s: %s. Don't kill it: the newest keys may exist only in its "
             "memory",

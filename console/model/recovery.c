@@ -53,7 +53,25 @@ bool recovery_may_have_data(const struct model *model, const struct model_node *
 {
     return !model_has_other_data(model, replica) &&
            (!recovery_saves_nothing(replica) || recovery_has_rdb(replica) ||
-               replica->figures.aof == MODEL_AOF_INCOMPLETE || !model_node_is_slotd(replica));
+               replica->figures.aof == MODEL_AOF_INCOMPLETE || !model_node_is_slotd(replica) ||
+               replica->contact == MODEL_NO_ANSWER);
+}
+
+unsigned recovery_list_lost(const struct model *model, int primary, int lost[MODEL_REPLICAS_MAX])
+{
+    int shard = model->nodes[primary]->shard, members[MODEL_REPLICAS_MAX];
+    unsigned count = model_shard_replicas(model, shard, members), found = 0;
+    for (int i = 0; i < (int)model->node_count && count < MODEL_REPLICAS_MAX; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (i != primary && shard >= 0 && node->shard == shard && !node->replica &&
+            node->slot_count == 0)
+            members[count++] = i;
+    }
+    for (unsigned m = 0; m < count; m++)
+        if (model_node_is_lost(model->nodes[members[m]]) &&
+            recovery_may_have_data(model, model->nodes[members[m]]))
+            lost[found++] = members[m];
+    return found;
 }
 
 struct model_last_seen recovery_last_known(const struct model_node *node)
@@ -192,7 +210,9 @@ static enum recovery_copy recovery_copy_of(
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
     lacks |=
         capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;
-    return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
+    if (to_the_end && !lacks)
+        return RECOVERY_FULL_COPY;
+    return figures->keys > 0 ? RECOVERY_OLD_COPY : RECOVERY_NO_COPY;
 }
 
 static bool recovery_was_restarted(
@@ -442,13 +462,14 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         .has_ended = node->contact == MODEL_PORT_CLOSED &&
                      !takeover_is_heard(model, node, model->merged_wall),
         .has_votes = takeover_can_be_elected(model, node) };
+    int lost[MODEL_REPLICAS_MAX];
     int64_t most = -1;
-    for (unsigned r = 0; r < count; r++) {
-        const struct model_node *other = model->nodes[replicas[r]];
-        if (model_node_is_lost(other) && recovery_may_have_data(model, other) &&
-            recovery_last_known(other).offset > most) {
-            recovery.lost_replica = replicas[r];
-            most = recovery_last_known(other).offset;
+    for (unsigned r = 0, lost_count = recovery_list_lost(model, primary, lost); r < lost_count;
+         r++) {
+        int64_t offset = recovery_last_known(model->nodes[lost[r]]).offset;
+        if (offset > most) {
+            recovery.lost_replica = lost[r];
+            most = offset;
         }
     }
     if (recovery.replica != MODEL_NOBODY) {

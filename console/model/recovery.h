@@ -29,8 +29,7 @@ enum recovery_disk {
 
 struct recovery {
     int replica; /* the one to take over; MODEL_NOBODY: none answers */
-    /* Of the replicas that don't answer, the one that may have the most data on disk; or
-     * MODEL_NOBODY. */
+    /* Of recovery_list_lost(), the node that may have the most data; or MODEL_NOBODY. */
     int lost_replica;
     /* It may have keys that `replica` lacks: `replica` has no full copy. */
     bool lost_has_more;
@@ -124,9 +123,12 @@ bool recovery_saves_nothing(const struct model_node *node);
 enum recovery_disk recovery_disk_of(const struct model_node *node);
 /* Unless it does, a power failure cuts off the end of its append-only file. */
 bool recovery_syncs_every_write(const struct model_node *node);
-/* Whether a replica that doesn't answer may have data on its disk. Redis and Valkey keep the RDB
- * file of the last full synchronization. */
+/* Whether a replica that doesn't answer may have data on its disk, or in its memory if it hangs.
+ * Redis and Valkey keep the RDB file of the last full synchronization. */
 bool recovery_may_have_data(const struct model *model, const struct model_node *replica);
+/* Lists the other nodes of the primary's shard that don't answer and may have data. That includes a
+ * former primary, which returns as a replica. Returns their number. */
+unsigned recovery_list_lost(const struct model *model, int primary, int lost[MODEL_REPLICAS_MAX]);
 /* Whether the replica still follows the replication history that the node was last seen with. */
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica);
 

@@ -130,9 +130,11 @@ static void recovery_describe_lost_replica(
 {
     int64_t keys = recovery_last_known(model->nodes[replica]).keys;
     struct format count;
-    text_print(text, size, " (replica %s may have more%s%s: copy its files before you start it)",
+    text_print(text, size, " (replica %s may have more%s%s: %s)",
         finding_node_name(model, replica).text, keys > 0 ? ", and last had " : "",
-        keys > 0 ? format_keys(&count, keys) : "");
+        keys > 0 ? format_keys(&count, keys) : "",
+        model->nodes[replica]->contact == MODEL_NO_ANSWER ? "it is still running, so don't kill it"
+                                                          : "copy its files before you start it");
 }
 
 struct finding_text recovery_describe_loss(
@@ -192,6 +194,11 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     enum model_aof aof = model->nodes[node]->figures.aof;
     bool is_copied =
         disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
+    if (model->nodes[node]->contact == MODEL_NO_ANSWER && model->nodes[node]->slot_count == 0) {
+        text_print(text.text, sizeof text.text, "get %s to answer again without killing it",
+            finding_node_name(model, node).text);
+        return text;
+    }
     text_print(text.text, sizeof text.text, "start %s again%s%s%s",
         finding_node_name(model, node).text,
         model->nodes[node]->address.port == 0 ? " from its old files" : "",
@@ -329,16 +336,13 @@ static struct finding_text recovery_name_lost_replicas(
     const struct model *model, int primary, int except, const char *separator)
 {
     struct finding_text text = { "" };
-    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
-    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    int lost[MODEL_REPLICAS_MAX];
+    unsigned count = recovery_list_lost(model, primary, lost);
     size_t len = 0;
-    for (unsigned r = 0; r < count; r++) {
-        const struct model_node *node = model->nodes[replicas[r]];
-        if (replicas[r] != except && model_node_is_lost(node) &&
-            recovery_may_have_data(model, node))
+    for (unsigned r = 0; r < count; r++)
+        if (lost[r] != except)
             len += text_print(text.text + len, sizeof text.text - len, "%s%s",
-                len > 0 ? separator : "", finding_node_name(model, replicas[r]).text);
-    }
+                len > 0 ? separator : "", finding_node_name(model, lost[r]).text);
     return text;
 }
 

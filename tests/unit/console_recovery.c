@@ -309,6 +309,53 @@ Test(console_recovery, a_former_replica_with_the_keys_is_named)
     expect_recovery_advice("as saved.rdb", true);
 }
 
+static const char *advice_after(enum model_contact contact_7004)
+{
+    model->nodes[fake_cluster_find(model, 7004)]->contact = contact_7004;
+    findings_update(model, model->merged_at, model->merged_wall);
+    return fake_cluster_finding(model, "slots-not-served")->advice;
+}
+
+/* 7001 has taken over from 7004, which isn't back yet, and has then failed itself. */
+Test(console_recovery, a_former_primary_may_have_the_keys)
+{
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7001);
+    set_replica(0, "master_link_down_since_seconds:-1");
+    struct model_node *former = model->nodes[fake_cluster_find(model, 7004)];
+    former->replica = false;
+    former->primary = (struct node_id){ "" };
+    const char *advice = advice_after(MODEL_PORT_CLOSED);
+    cr_expect(strstr(advice, "7004") && !strstr(advice, "no other node"), "%s", advice);
+    advice = advice_after(MODEL_NO_ANSWER);
+    cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
+}
+
+Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_nothing)
+{
+    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    set_saving(7004, "", "no");
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7001);
+    set_replica(OLD, "master_link_down_since_seconds:900");
+    const char *advice = advice_after(MODEL_NO_ANSWER);
+    cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
+}
+
+/* It synchronized while the shard was empty, and then stalled. */
+Test(console_recovery, an_empty_replica_that_is_behind_has_no_copy)
+{
+    int primary = fake_cluster_find(model, 7001);
+    model->nodes[primary]->figures_at = 0;
+    model->nodes[primary]->figures = (struct model_figures){ 0 };
+    model->nodes[primary]->last_seen =
+        (struct model_last_seen){ .wall = 1, .replid = "own", .offset = 9000 };
+    fake_cluster_silence(model, 7001);
+    set_replica(0, "master_replid:own\r\nmaster_link_down_since_seconds:1");
+    cr_expect_eq(
+        recovery_find(model, primary, fake_cluster_find(model, 7005)).copy, RECOVERY_NO_COPY);
+}
+
 Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node_answers)
 {
     set_saving(7001, "", "no");
