@@ -13,6 +13,15 @@ enum {
     MOVE_KEYS_MAX = 10000, /* of one MIGRATE, or one list */
 };
 
+struct moving_slot;
+
+/* The keys of a MIGRATE while they are being measured, see step_move_batch.c. */
+struct move_batch {
+    size_t measured, fitting; /* keys */
+    int64_t room;             /* bytes */
+    void (*done)(struct moving_slot *slot);
+};
+
 /* State of one moving slot. When the slot is done, the entry is reused for another. */
 struct moving_slot {
     struct operation *operation;
@@ -43,11 +52,12 @@ struct moving_slot {
     bool closed;            /* the slot failed, but isn't open */
     size_t argc, keys;      /* of that MIGRATE: arguments, and keys among them */
     unsigned wanted;        /* keys that were requested for it */
-    bool last_keys;         /* it has all keys that were left */
-    bool migrating;         /* it runs */
-    unsigned queue_number;  /* the lowest runs next; 0: it doesn't wait */
-    unsigned failures;      /* of MIGRATE in a row */
-    int64_t failing_since;  /* client_now() at the first of them */
+    struct move_batch batch;
+    bool last_keys;        /* it has all keys that were left */
+    bool migrating;        /* it runs */
+    unsigned queue_number; /* the lowest runs next; 0: it doesn't wait */
+    unsigned failures;     /* of MIGRATE in a row */
+    int64_t failing_since; /* client_now() at the first of them */
 
     unsigned takes;      /* attempts to make the target the owner */
     int64_t viewed_at;   /* when its view was requested; wall clock, which runs during a suspend */
@@ -335,6 +345,14 @@ bool step_count_ask_evictions(struct operation *part, void (*next)(struct operat
 /* Sets whole->restarted if the node has another run ID than in the plan, see plan_risks_restart. */
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id);
 void step_count_free(struct move_count *count);
+
+/* --- step_move_batch.c --- */
+
+/* How many keys to list for the next MIGRATE. */
+unsigned step_batch_count_keys(const struct moving_slot *slot);
+/* Removes keys from the end of the slot's MIGRATE if they are too large together. Then calls
+ * `done`, perhaps before it returns. */
+void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot *slot));
 
 /* --- step_move_databases.c --- */
 

@@ -31,7 +31,6 @@ enum {
     MIGRATE_TRIES = 6,        /* in a row */
     CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
     VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
-    MIGRATE_BYTES = 8 << 20,  /* of its keys, roughly */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
@@ -405,6 +404,12 @@ void step_move_slot_send(struct operation *operation)
     }
 }
 
+static void step_slot_enqueue(struct moving_slot *slot)
+{
+    slot->queue_number = ++slot->operation->move->queue_end;
+    step_move_slot_send(slot->operation);
+}
+
 /* MIGRATE host port "" database timeout [AUTH password | AUTH2 user password] KEYS key ...
  *
  * It never has REPLACE: keys that the target has are looked at first, see step_move_conflict.c. */
@@ -438,9 +443,8 @@ static void step_slot_queue_migrate(struct moving_slot *slot, const redisReply *
     slot->argv = step_copy_arguments(argv, argc);
     slot->argc = argc;
     slot->keys = keys->elements;
-    slot->queue_number = ++move->queue_end;
     free(argv);
-    step_move_slot_send(slot->operation);
+    step_batch_limit(slot, step_slot_enqueue);
 }
 
 bool step_move_is_key_list(const redisReply *reply)
@@ -451,33 +455,6 @@ bool step_move_is_key_list(const redisReply *reply)
         if (reply->element[i]->type != REDIS_REPLY_STRING)
             return false;
     return true;
-}
-
-/* The average size of the slot's keys in bytes, or else that of the source's keys; 0: unknown. */
-static int64_t step_slot_key_bytes(const struct moving_slot *slot)
-{
-    const struct operation *operation = slot->operation;
-    const struct model *model = operation->options.model;
-    int source = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
-    if (model->slot_keys[slot->number] > 0 && model->slot_bytes[slot->number] > 0)
-        return model->slot_bytes[slot->number] / model->slot_keys[slot->number];
-    const struct model_figures *figures =
-        source != MODEL_NOBODY ? &model->nodes[source]->figures : NULL;
-    return figures != NULL && figures->keys > 0 ? figures->dataset / figures->keys : 0;
-}
-
-/* Redis and Valkey answer no other node during a MIGRATE, so a long one causes a failover. */
-static unsigned step_slot_batch_size(const struct moving_slot *slot)
-{
-    const struct operation *operation = slot->operation;
-    unsigned wanted = operation->options.migrate_keys;
-    int64_t bytes = step_slot_key_bytes(slot);
-    if (bytes > MIGRATE_BYTES / wanted)
-        wanted = bytes < MIGRATE_BYTES ? (unsigned)(MIGRATE_BYTES / bytes) : 1;
-    int64_t rate = client_options(operation->client)->move_rate;
-    if (rate > 0 && rate < wanted)
-        wanted = (unsigned)rate;
-    return wanted < MOVE_KEYS_MAX ? wanted : MOVE_KEYS_MAX;
 }
 
 /* If this has failed, it is repeated after the next poll. */
@@ -494,7 +471,10 @@ static void step_slot_on_keys(
 {
     struct moving_slot *slot = context;
     if (operation->move->selects && (reply == NULL || slot->wrong_database)) {
-        step_slot_migrate_failed(slot, error != NULL ? error : "SELECT failed");
+        step_slot_migrate_failed(
+            slot, error != NULL
+                      ? error
+                      : "SELECT failed: the user may lack permission for it, or for a database");
     } else if (!step_move_is_key_list(reply)) {
         step_move_slot_failed(slot, node, "GETKEYSINSLOT", error);
     } else if (reply->elements == 0) {
@@ -513,7 +493,7 @@ static void step_slot_fetch_keys(struct moving_slot *slot)
     char count[16];
     if (step_move_wait_if_paused(slot, step_slot_fetch_keys))
         return;
-    slot->wanted = step_slot_batch_size(slot);
+    slot->wanted = step_batch_count_keys(slot);
     snprintf(count, sizeof count, "%u", slot->wanted);
     step_move_slot_select(slot, slot->operation->move->source);
     /* A second try would have another connection, which doesn't know of the SELECT. */
@@ -543,8 +523,7 @@ void step_move_slot_replace(struct moving_slot *slot)
     step_slot_free_batch(slot);
     slot->argv = copy;
     slot->argc++;
-    slot->queue_number = ++slot->operation->move->queue_end;
-    step_move_slot_send(slot->operation);
+    step_slot_enqueue(slot);
 }
 
 void step_move_slot_continue(struct moving_slot *slot)

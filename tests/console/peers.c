@@ -448,13 +448,15 @@ Test(console_peers, large_keys_move_a_few_at_a_time, LONG_TEST)
     setenv("SERVER", "redis-server", 1);
     cluster = cluster_start(2, 0, "");
     struct node *source = cluster->nodes[0];
-    for (int key = 0; key < 10; key++)
+    for (int key = 0; key < 12; key++)
         node_text(source, "SETRANGE {06S}%d 3000000 x", key);
+    for (int key = 12; key < 40; key++) /* the plan's sample has only these */
+        node_expect(source, "OK", "SET {06S}%d x", key);
     expect_done(
         "-p %d --yes reshard --to %d --range 0", node_port(source), node_port(cluster->nodes[1]));
     const char *calls = strstr(node_text(source, "INFO commandstats"), "cmdstat_migrate:calls=");
     cr_expect_geq(atoi(strchr(calls, '=') + 1), 5);
-    node_expect(cluster->nodes[1], "10", "DBSIZE");
+    node_expect(cluster->nodes[1], "40", "DBSIZE");
 }
 
 Test(console_peers, a_conflict_names_its_database, VARIANT_TEST)
