@@ -75,7 +75,9 @@ static size_t import_count_part(
 {
     int64_t left = PART_BYTES;
     for (size_t i = 0; i < count; i++) {
-        int64_t bytes = keys[i].bytes >= 0 ? keys[i].bytes : import->key_bytes;
+        int64_t bytes = keys[i].bytes >= 0  ? keys[i].bytes
+                        : import->may_evict ? PART_BYTES
+                                            : import->key_bytes;
         if (bytes > left)
             return i > 0 ? i : 1;
         left -= bytes;
@@ -346,8 +348,10 @@ static int import_copy_all(void *context)
     cli_print(cli, "\n");
     if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
         cli_announce(cli, "warning: %s", import_describe_strays(import).text);
-    if (follow != NULL && import->failure[0] == '\0')
+    if (follow != NULL && import->failure[0] == '\0') {
+        import_report_evictions(import); /* before the user decides to switch over */
         import_follow_run(follow, &total);
+    }
     if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
         cli_announce(cli,
             "warning: unless you have repaired the source meanwhile, this cluster is missing the "

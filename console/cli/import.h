@@ -59,6 +59,7 @@ struct import {
     int64_t done; /* keys copied before */
     struct import_key keys[IMPORT_GROUP_MAX];
     int64_t key_bytes;    /* the estimate for a key of unknown size */
+    bool may_evict;       /* a source has maxmemory, or doesn't report it */
     bool no_sizes;        /* the source has refused MEMORY USAGE */
     json_t *evicted;      /* owned; evicted_keys by address, at the last import_count_evictions */
     size_t waiting;       /* for answers */
@@ -103,7 +104,8 @@ void import_find_primaries(struct import *import);
 void import_check_sources(struct import *import);
 /* Whether a node of the source has restarted since the last call. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
-/* How many keys the sources have evicted since the last call, as far as they report that. */
+/* How many keys the sources have evicted since the last call, as far as they report that. Also
+ * sets import->may_evict. */
 int64_t import_count_evictions(struct import *import);
 /* Counts the keys of each database again, which adds those that were empty before. Fails if the
  * cluster lacks one. Call this before a scan. */

@@ -215,10 +215,11 @@ void import_read_sizes(struct import *import, size_t count)
 {
     int64_t limit = cli_request_ms(import->cli);
     for (size_t i = 0; i < count && !import->no_sizes; i++) {
-        struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), import->keys[i].name };
+        struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), import->keys[i].name,
+            BYTES("SAMPLES"), BYTES("1000") };
         import->waiting++;
         client_node_send(
-            import->source, argv, 3, limit > 0 ? limit : READ_MS, import_on_size, &import->keys[i]);
+            import->source, argv, 5, limit > 0 ? limit : READ_MS, import_on_size, &import->keys[i]);
     }
     client_run_until(import->client, import_has_answers, import, -1);
 }

@@ -433,7 +433,7 @@ bool import_has_restarted(struct import *import)
 
 int64_t import_count_evictions(struct import *import)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("stats") }, info;
+    struct bytes info;
     json_t *before = import->evicted;
     int64_t sum = 0;
     import->evicted = json_object();
@@ -442,7 +442,9 @@ int64_t import_count_evictions(struct import *import)
         struct error error;
         address_format(address, &import->sources[i]);
         import_open_source(import, &import->sources[i], 0);
-        redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+        redisReply *reply = client_node_ask(import->source, &BYTES("INFO"), 1, 0, &error);
+        import->may_evict |=
+            !reply_text(reply, &info) || reply_field_number(info, "maxmemory", -1) != 0;
         int64_t count =
             reply_text(reply, &info) ? reply_field_number(info, "evicted_keys", -1) : -1;
         const json_t *earlier = json_object_get(before, address);

@@ -365,6 +365,9 @@ static void import_makes_the_source_evict_nothing(void)
     struct node *source = node_start("rdbcompression no\nmaxmemory-policy allkeys-lru\n"),
                 *target = node_start_owner("");
     node_text(source, "EVAL %s 0", "for i = 1, 100 do redis.call('SETRANGE', i, 400000, 'x') end");
+    node_text(source, "EVAL %s 0",
+        "for i = 51, 100 do local large = redis.call('GET', i) redis.call('DEL', i) "
+        "for field = 1, 100 do redis.call('HSET', i, field, field == i and large or 'x') end end");
     int64_t used = node_info_number(source, "used_memory");
     node_expect(source, "OK", "CONFIG SET maxmemory %lld", (long long)used + 6000000);
     for (int has_sizes = 1; has_sizes >= 0; has_sizes--) {
