@@ -94,6 +94,36 @@ static int findings_stuck_node(const struct model *model, const struct model_nod
     return stuck;
 }
 
+/* Whether the node that hangs has to be dealt with first. A primary's complete append-only file
+ * has at least as much as any other node. */
+static bool findings_depends_on_stuck(int primary, int stuck, const struct recovery *recovery)
+{
+    bool has_successor = recovery->replica != MODEL_NOBODY && recovery->has_votes;
+    if (stuck == primary)
+        return !has_successor;
+    return recovery->disk != RECOVERY_DISK_FULL &&
+           (!has_successor || recovery->copy != RECOVERY_FULL_COPY);
+}
+
+/* A replica that continues may be elected, however old its data is. */
+static void findings_advise_on_stuck(struct finding *finding, const struct model *model,
+    int primary, int stuck, const struct recovery *recovery)
+{
+    struct finding_text first = { "" }, name = finding_node_name(model, primary);
+    if (stuck != primary && recovery->disk == RECOVERY_DISK_UNKNOWN)
+        text_print(first.text, sizeof first.text,
+            "if %s was writing a complete append-only file, start it again with appendonly yes. "
+            "Otherwise copy its files, which may have newer data, and then ",
+            name.text);
+    else if (stuck != primary && recovery->disk == RECOVERY_DISK_OLD)
+        text_print(first.text, sizeof first.text,
+            "copy the files of %s, which may have newer data, and then ", name.text);
+    finding_advise(finding,
+        "%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
+        "memory",
+        first.text, finding_node_name(model, stuck).text, finding_stuck_reasons);
+}
+
 /* Offers the takeover, but gives the safest option first. */
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
@@ -202,12 +232,8 @@ static void findings_advise_takeover(
     else if (model_node_responds(primary))
         finding_advise(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
-    else if (stuck != MODEL_NOBODY && (recovery.replica == MODEL_NOBODY || !recovery.has_votes ||
-                                          (stuck != index && recovery.copy != RECOVERY_FULL_COPY)))
-        finding_advise(finding,
-            "check the process of %s: %s. Don't kill it: the newest keys may exist only in its "
-            "memory",
-            finding_node_name(model, stuck).text, finding_stuck_reasons);
+    else if (stuck != MODEL_NOBODY && findings_depends_on_stuck(index, stuck, &recovery))
+        findings_advise_on_stuck(finding, model, index, stuck, &recovery);
     else if (automatic && takeover_time_left(model, primary) == 0)
         finding_advise(finding, "%s, so no replica will be elected yet. If it is running, %s",
             primary->unnoticed ? "no node suspects it" : "too few nodes suspect it",

@@ -257,6 +257,23 @@ static bool guard_has_most_libraries(const struct model *model, const struct mod
     return node->figures.libraries > 0;
 }
 
+static bool guard_check_former_primary(const struct model *model, int index, struct error *error)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int lost[MODEL_REPLICAS_MAX];
+        if (model->nodes[i]->slot_count == 0 || !model_node_is_lost(model->nodes[i]) ||
+            recovery_find(model, i, MODEL_NOBODY).copy == RECOVERY_FULL_COPY)
+            continue;
+        for (unsigned m = recovery_list_lost(model, i, lost); m-- > 0;)
+            if (lost[m] == index)
+                return error_set(error,
+                    "%s may have the only copy of the keys of %s, which doesn't answer. Recover "
+                    "that shard first",
+                    finding_node_name(model, index).text, finding_node_name(model, i).text);
+    }
+    return true;
+}
+
 /* A primary without slots has keys while a slot is moving to it, or after such a move has failed.
  * The slot's owner has already deleted those keys. */
 static bool guard_check_idle_primary(const struct model *model, int index, struct error *error)
@@ -264,7 +281,9 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
     struct format keys;
-    if (model_node_is_lost(node) || node->view.line_count == 1)
+    if (model_node_is_lost(node))
+        return guard_check_former_primary(model, index, error);
+    if (node->view.line_count == 1)
         return true;
     char keep[300] = "";
     if (node->view.move_count == 0) /* otherwise, clients may still write to it */

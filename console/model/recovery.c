@@ -49,24 +49,36 @@ static enum recovery_disk recovery_disk_beside(
     return disk == RECOVERY_DISK_EMPTY && may_have_more ? RECOVERY_DISK_OLD : disk;
 }
 
+bool recovery_may_be_running(const struct model_node *node)
+{
+    return node->contact == MODEL_NO_ANSWER || node->contact == MODEL_NO_CONNECTION;
+}
+
 bool recovery_may_have_data(const struct model *model, const struct model_node *replica)
 {
     return !model_has_other_data(model, replica) &&
            (!recovery_saves_nothing(replica) || recovery_has_rdb(replica) ||
                replica->figures.aof == MODEL_AOF_INCOMPLETE || !model_node_is_slotd(replica) ||
-               replica->contact == MODEL_NO_ANSWER);
+               recovery_may_be_running(replica));
+}
+
+/* Other nodes may not report the shard of a primary without slots. */
+static bool recovery_may_be_former_primary(
+    const struct model_node *node, const struct model_node *primary)
+{
+    bool was_idle =
+        node->last_seen.wall != 0 && node->last_seen.slots == 0 && node->last_seen.keys <= 0;
+    return node != primary && !node->replica && node->slot_count == 0 && node->address.port != 0 &&
+           (node->shard >= 0 ? node->shard == primary->shard : node->figures_at == 0 && !was_idle);
 }
 
 unsigned recovery_list_lost(const struct model *model, int primary, int lost[MODEL_REPLICAS_MAX])
 {
     int shard = model->nodes[primary]->shard, members[MODEL_REPLICAS_MAX];
     unsigned count = model_shard_replicas(model, shard, members), found = 0;
-    for (int i = 0; i < (int)model->node_count && count < MODEL_REPLICAS_MAX; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (i != primary && shard >= 0 && node->shard == shard && !node->replica &&
-            node->slot_count == 0)
+    for (int i = 0; i < (int)model->node_count && count < MODEL_REPLICAS_MAX; i++)
+        if (recovery_may_be_former_primary(model->nodes[i], model->nodes[primary]))
             members[count++] = i;
-    }
     for (unsigned m = 0; m < count; m++)
         if (model_node_is_lost(model->nodes[members[m]]) &&
             recovery_may_have_data(model, model->nodes[members[m]]))

@@ -123,6 +123,9 @@ bool recovery_saves_nothing(const struct model_node *node);
 enum recovery_disk recovery_disk_of(const struct model_node *node);
 /* Unless it does, a power failure cuts off the end of its append-only file. */
 bool recovery_syncs_every_write(const struct model_node *node);
+/* Whether the process of a node that doesn't answer may still exist. Once the listen queue of a
+ * process that hangs is full, it can't be distinguished from a host that is down. */
+bool recovery_may_be_running(const struct model_node *node);
 /* Whether a replica that doesn't answer may have data on its disk, or in its memory if it hangs.
  * Redis and Valkey keep the RDB file of the last full synchronization. */
 bool recovery_may_have_data(const struct model *model, const struct model_node *replica);

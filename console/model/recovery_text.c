@@ -414,7 +414,7 @@ static void recovery_advise_start(const struct model *model, int primary,
             others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
     else if (recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
-            "find out whether %s or its replica %s has the newest data on disk; slotctl can't "
+            "find out whether %s or %s has the newest data on disk; slotctl can't "
             "tell. "
             "Start that node first, and if it is a replica, let it take over: otherwise the data "
             "of %s replaces its own",
@@ -484,8 +484,9 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
             recovery->copy != RECOVERY_FULL_COPY))
         text_print(aof, sizeof aof,
-            "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
-            "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
+            "if %s was writing an append-only file when it stopped (its log must show no failed "
+            "writes and, after CONFIG SET, a finished rewrite), %sstart %s again with appendonly "
+            "yes; otherwise ",
             name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
     if (recovery->file_may_be_newer)
         text_print(newer.text, sizeof newer.text,
@@ -514,6 +515,26 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
+/* Restarting such a node would destroy what it has. Empty: there is none. */
+static struct finding_text recovery_advise_on_unreachable(const struct model *model, int primary)
+{
+    struct finding_text text = { "" }, names = { "" };
+    int nodes[MODEL_REPLICAS_MAX + 1];
+    unsigned count = recovery_list_lost(model, primary, nodes);
+    size_t len = 0;
+    nodes[count++] = primary;
+    for (unsigned i = 0; i < count; i++)
+        if (recovery_may_be_running(model->nodes[nodes[i]]))
+            len += text_print(names.text + len, sizeof names.text - len, "%s%s",
+                len > 0 ? " or " : "", finding_node_name(model, nodes[i]).text);
+    if (len > 0)
+        text_print(text.text, sizeof text.text,
+            "if %.200s only hangs or is cut off, don't kill it: keys may exist only in its memory. "
+            "Otherwise, ",
+            names.text);
+    return text;
+}
+
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
@@ -521,6 +542,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     if (recovery->former_replica != MODEL_NOBODY)
         len = text_print(text, size, "%s",
             recovery_advise_on_former_replica(model, recovery->former_replica).text);
+    if (recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL)
+        len += text_print(
+            text + len, size - len, "%s", recovery_advise_on_unreachable(model, primary).text);
     if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
             capacity_describe_eviction(model, recovery->replica).text);

@@ -903,9 +903,9 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     fake_cluster_silence(model, 7001);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
-    cr_expect_not_null(strstr(finding->advice,
-                           "whether 7001 or its replica 7005 or 7004 has the newest data on disk"),
-        "%s", finding->advice);
+    cr_expect_not_null(
+        strstr(finding->advice, "whether 7001 or 7005 or 7004 has the newest data on disk"), "%s",
+        finding->advice);
     static const int ports[] = { 7001, 7004, 7005 };
     for (int i = 0; i < 3; i++) {
         struct model_settings *settings =
@@ -941,6 +941,8 @@ Test(console_findings, a_process_that_hangs_may_have_the_only_copy)
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
     cr_expect_str_eq(finding->advice,
+        "if 7001 was writing a complete append-only file, start it again with appendonly yes. "
+        "Otherwise copy its files, which may have newer data, and then "
         "check the process of 7005: it may be stopped, swapped out, or busy with one slow command. "
         "Don't kill it: the newest keys may exist only in its memory");
     model_build_trouble(model, fake_cluster_find(model, 7001), MODEL_NO_ANSWER, "no answer", 1000);

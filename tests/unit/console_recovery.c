@@ -309,6 +309,8 @@ Test(console_recovery, a_former_replica_with_the_keys_is_named)
     expect_recovery_advice("as saved.rdb", true);
 }
 
+static void expect_guard(struct guard_request request, const char *refusal);
+
 static const char *advice_after(enum model_contact contact_7004)
 {
     model->nodes[fake_cluster_find(model, 7004)]->contact = contact_7004;
@@ -329,6 +331,11 @@ Test(console_recovery, a_former_primary_may_have_the_keys)
     cr_expect(strstr(advice, "7004") && !strstr(advice, "no other node"), "%s", advice);
     advice = advice_after(MODEL_NO_ANSWER);
     cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
+    former->shard = -1;
+    former->figures_at = 0;
+    advice = advice_after(MODEL_PORT_CLOSED);
+    cr_expect(strstr(advice, "7004") && !strstr(advice, "no other node"), "%s", advice);
+    expect_guard((struct guard_request){ GUARD_DISCARD, 7004 }, "may have the only copy");
 }
 
 Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_nothing)
@@ -340,6 +347,13 @@ Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_not
     set_replica(OLD, "master_link_down_since_seconds:900");
     const char *advice = advice_after(MODEL_NO_ANSWER);
     cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
+    advice = advice_after(MODEL_NO_CONNECTION);
+    cr_expect_not_null(strstr(advice, "if 7004 only hangs"), "%s", advice);
+    set_saving(7001, "", "yes");
+    advice = advice_after(MODEL_NO_ANSWER);
+    cr_expect(strstr(advice, "start 7001 again with appendonly yes") &&
+                  !strstr(advice, "check the process"),
+        "%s", advice);
 }
 
 /* It synchronized while the shard was empty, and then stalled. */
