@@ -98,43 +98,19 @@ static int findings_stuck_node(const struct model *model, const struct model_nod
  * has at least as much as any other node. */
 static bool findings_depends_on_stuck(int primary, int stuck, const struct recovery *recovery)
 {
-    bool has_successor = recovery->replica != MODEL_NOBODY && recovery->has_votes;
     if (stuck == primary)
-        return !has_successor;
-    return recovery->disk != RECOVERY_DISK_FULL &&
-           (!has_successor || recovery->copy != RECOVERY_FULL_COPY);
-}
-
-/* A replica that continues may be elected, however old its data is. */
-static void findings_advise_on_stuck(struct finding *finding, const struct model *model,
-    int primary, int stuck, const struct recovery *recovery)
-{
-    struct finding_text first = { "" }, name = finding_node_name(model, primary);
-    if (stuck != primary && recovery->disk == RECOVERY_DISK_UNKNOWN)
-        text_print(first.text, sizeof first.text,
-            "if %s was writing a complete append-only file, start it again with appendonly yes. "
-            "Otherwise copy its files, which may have newer data, and then ",
-            name.text);
-    else if (stuck != primary && recovery->disk == RECOVERY_DISK_OLD)
-        text_print(first.text, sizeof first.text,
-            "copy the files of %s, which may have newer data, and then ", name.text);
-    finding_advise(finding,
-        "%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
-        "memory",
-        first.text, finding_node_name(model, stuck).text, finding_stuck_reasons);
+        return recovery->replica == MODEL_NOBODY || !recovery->has_votes;
+    return recovery->disk != RECOVERY_DISK_FULL && recovery->copy != RECOVERY_FULL_COPY;
 }
 
 /* Offers the takeover, but gives the safest option first. */
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
-    bool alone =
-        recovery->replica == MODEL_NOBODY &&
-        (recovery->lost_replica == MODEL_NOBODY || !model->nodes[recovery->lost_replica]->replica);
     char command[sizeof finding->advice];
     if (recovery->replica != MODEL_NOBODY)
         finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
-    else if (alone && takeover_is_overdue(model, model->nodes[primary]))
+    else if (takeover_is_overdue(model, model->nodes[primary]))
         finding->repair = REPAIR_ASSIGN_SLOTS; /* for users who accept the loss of its keys */
     memcpy(command, finding->advice, sizeof command);
     recovery_advise(model, primary, recovery, command, finding->advice, sizeof finding->advice);
@@ -233,7 +209,7 @@ static void findings_advise_takeover(
         finding_advise(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
     else if (stuck != MODEL_NOBODY && findings_depends_on_stuck(index, stuck, &recovery))
-        findings_advise_on_stuck(finding, model, index, stuck, &recovery);
+        recovery_advise_on_stuck(finding, model, index, stuck, &recovery);
     else if (automatic && takeover_time_left(model, primary) == 0)
         finding_advise(finding, "%s, so no replica will be elected yet. If it is running, %s",
             primary->unnoticed ? "no node suspects it" : "too few nodes suspect it",

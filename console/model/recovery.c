@@ -62,28 +62,43 @@ bool recovery_may_have_data(const struct model *model, const struct model_node *
                recovery_may_be_running(replica));
 }
 
-/* Other nodes may not report the shard of a primary without slots. */
-static bool recovery_may_be_former_primary(
-    const struct model_node *node, const struct model_node *primary)
+/* Adds the primaries without slots that don't answer and are in this shard; -1: in no known one. */
+static unsigned recovery_add_former_primaries(
+    const struct model *model, int shard, int lost[MODEL_REPLICAS_MAX], unsigned count)
 {
-    bool was_idle =
-        node->last_seen.wall != 0 && node->last_seen.slots == 0 && node->last_seen.keys <= 0;
-    return node != primary && !node->replica && node->slot_count == 0 && node->address.port != 0 &&
-           (node->shard >= 0 ? node->shard == primary->shard : node->figures_at == 0 && !was_idle);
+    for (int i = 0; i < (int)model->node_count && count < MODEL_REPLICAS_MAX; i++) {
+        const struct model_node *node = model->nodes[i];
+        bool was_idle = node->figures_at != 0
+                            ? node->figures.keys <= 0
+                            : node->last_seen.wall != 0 && node->last_seen.slots == 0 &&
+                                  node->last_seen.keys <= 0;
+        if (node->shard == shard && !node->replica && node->slot_count == 0 &&
+            node->address.port != 0 && model_node_is_lost(node) &&
+            recovery_may_have_data(model, node) && !was_idle &&
+            (shard < 0 || model->shards[shard].primary != i))
+            lost[count++] = i;
+    }
+    return count;
 }
 
+/* The shard of a former primary may be unknown. Such a node may as well be an empty one, so it
+ * counts only if no other can have the keys. */
 unsigned recovery_list_lost(const struct model *model, int primary, int lost[MODEL_REPLICAS_MAX])
 {
-    int shard = model->nodes[primary]->shard, members[MODEL_REPLICAS_MAX];
-    unsigned count = model_shard_replicas(model, shard, members), found = 0;
-    for (int i = 0; i < (int)model->node_count && count < MODEL_REPLICAS_MAX; i++)
-        if (recovery_may_be_former_primary(model->nodes[i], model->nodes[primary]))
-            members[count++] = i;
-    for (unsigned m = 0; m < count; m++)
-        if (model_node_is_lost(model->nodes[members[m]]) &&
-            recovery_may_have_data(model, model->nodes[members[m]]))
-            lost[found++] = members[m];
-    return found;
+    int shard = model->nodes[primary]->shard, replicas[MODEL_REPLICAS_MAX];
+    unsigned count = model_shard_replicas(model, shard, replicas), found = 0;
+    bool has_copy = false;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *node = model->nodes[replicas[r]];
+        if (!model_node_is_lost(node))
+            has_copy |= node->figures_at == 0 || node->figures.keys > 0;
+        else if (recovery_may_have_data(model, node))
+            lost[found++] = replicas[r];
+    }
+    if (shard < 0)
+        return 0;
+    found = recovery_add_former_primaries(model, shard, lost, found);
+    return found > 0 || has_copy ? found : recovery_add_former_primaries(model, -1, lost, 0);
 }
 
 struct model_last_seen recovery_last_known(const struct model_node *node)

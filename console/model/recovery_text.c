@@ -515,22 +515,46 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
+/* A replica that continues may be elected, however old its data is. */
+void recovery_advise_on_stuck(struct finding *finding, const struct model *model, int primary,
+    int stuck, const struct recovery *recovery)
+{
+    struct finding_text aof = { "" }, copy = { "" }, name = finding_node_name(model, primary),
+                        others = recovery_name_lost_replicas(model, primary, stuck, " and ");
+    bool has_files = recovery->disk != RECOVERY_DISK_EMPTY, has_others = others.text[0] != '\0';
+    if (stuck != primary && recovery->disk == RECOVERY_DISK_UNKNOWN)
+        text_print(aof.text, sizeof aof.text,
+            "if %s was writing a complete append-only file, start it again with appendonly yes. "
+            "Otherwise ",
+            name.text);
+    if (stuck != primary && (has_files || has_others))
+        text_print(copy.text, sizeof copy.text,
+            "copy the files of %s%s%s, which may have newer data for slotctl restore, and then ",
+            has_files ? name.text : "", has_files && has_others ? " and " : "", others.text);
+    finding_advise(finding,
+        "%s%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
+        "memory",
+        aof.text, copy.text, finding_node_name(model, stuck).text, finding_stuck_reasons);
+}
+
 /* Restarting such a node would destroy what it has. Empty: there is none. */
-static struct finding_text recovery_advise_on_unreachable(const struct model *model, int primary)
+static struct finding_text recovery_advise_on_unreachable(
+    const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text = { "" }, names = { "" };
     int nodes[MODEL_REPLICAS_MAX + 1];
     unsigned count = recovery_list_lost(model, primary, nodes);
     size_t len = 0;
-    nodes[count++] = primary;
+    if (recovery->disk != RECOVERY_DISK_FULL)
+        nodes[count++] = primary;
     for (unsigned i = 0; i < count; i++)
         if (recovery_may_be_running(model->nodes[nodes[i]]))
             len += text_print(names.text + len, sizeof names.text - len, "%s%s",
                 len > 0 ? " or " : "", finding_node_name(model, nodes[i]).text);
     if (len > 0)
         text_print(text.text, sizeof text.text,
-            "if %.200s only hangs or is cut off, don't kill it: keys may exist only in its memory. "
-            "Otherwise, ",
+            "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. "
+            "To recover, ",
             names.text);
     return text;
 }
@@ -542,9 +566,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     if (recovery->former_replica != MODEL_NOBODY)
         len = text_print(text, size, "%s",
             recovery_advise_on_former_replica(model, recovery->former_replica).text);
-    if (recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL)
-        len += text_print(
-            text + len, size - len, "%s", recovery_advise_on_unreachable(model, primary).text);
+    if (recovery->copy != RECOVERY_FULL_COPY)
+        len += text_print(text + len, size - len, "%s",
+            recovery_advise_on_unreachable(model, primary, recovery).text);
     if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
             capacity_describe_eviction(model, recovery->replica).text);

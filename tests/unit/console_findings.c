@@ -942,7 +942,8 @@ Test(console_findings, a_process_that_hangs_may_have_the_only_copy)
     cr_assert_not_null(finding);
     cr_expect_str_eq(finding->advice,
         "if 7001 was writing a complete append-only file, start it again with appendonly yes. "
-        "Otherwise copy its files, which may have newer data, and then "
+        "Otherwise copy the files of 7001 and 7004, which may have newer data for slotctl restore, "
+        "and then "
         "check the process of 7005: it may be stopped, swapped out, or busy with one slow command. "
         "Don't kill it: the newest keys may exist only in its memory");
     model_build_trouble(model, fake_cluster_find(model, 7001), MODEL_NO_ANSWER, "no answer", 1000);

@@ -336,6 +336,11 @@ Test(console_recovery, a_former_primary_may_have_the_keys)
     advice = advice_after(MODEL_PORT_CLOSED);
     cr_expect(strstr(advice, "7004") && !strstr(advice, "no other node"), "%s", advice);
     expect_guard((struct guard_request){ GUARD_DISCARD, 7004 }, "may have the only copy");
+    cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).lost_replica,
+        fake_cluster_find(model, 7004));
+    set_replica(OLD, "master_link_down_since_seconds:900");
+    advice = advice_after(MODEL_NO_ANSWER);
+    cr_expect_null(strstr(advice, "7004"), "it may be an empty node: %s", advice);
 }
 
 Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_nothing)
@@ -348,11 +353,11 @@ Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_not
     const char *advice = advice_after(MODEL_NO_ANSWER);
     cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
     advice = advice_after(MODEL_NO_CONNECTION);
-    cr_expect_not_null(strstr(advice, "if 7004 only hangs"), "%s", advice);
+    cr_expect_not_null(strstr(advice, "don't kill 7004"), "%s", advice);
     set_saving(7001, "", "yes");
     advice = advice_after(MODEL_NO_ANSWER);
-    cr_expect(strstr(advice, "start 7001 again with appendonly yes") &&
-                  !strstr(advice, "check the process"),
+    cr_expect(
+        strstr(advice, "start 7001 again with appendonly yes") && strstr(advice, "don't kill 7004"),
         "%s", advice);
 }
 
