@@ -10,7 +10,12 @@
 #include <event2/event.h>
 #include <stdarg.h>
 
-enum { WORDS_MAX = 64 };
+enum {
+    WORDS_MAX = 64,
+    /* For the name of a reopened connection. Its reply may arrive only with those of slow
+     * requests behind it, which have their own limits. */
+    RENAME_MS = 600000,
+};
 
 struct client_node *client_node_new(struct client *client, const struct address *address)
 {
@@ -55,12 +60,14 @@ int64_t client_node_certificate_end(const struct client_node *node)
 
 /* --- requests --- */
 
+static bool node_send_name(struct client_node *node, int64_t limit_ms);
+
 static struct client_request *node_send(struct client_node *node, const struct bytes *argv,
     size_t argc, int64_t limit_ms, void (*done)(void *context, struct client_answer *answer),
     void *context, bool alone)
 {
     if (node->has_lost_name)
-        client_node_name(node);
+        node_send_name(node, RENAME_MS);
     struct client_request *request = request_new(argv, argc);
     request->alone = alone;
     request->done = done;
@@ -145,17 +152,21 @@ static void node_on_named(void *context, struct client_answer *answer)
         client_give_no_names(context);
 }
 
-bool client_node_name(struct client_node *node)
+static bool node_send_name(struct client_node *node, int64_t limit_ms)
 {
     node->has_lost_name = false;
     node->is_named = client_gives_names(node->client);
-    if (!node->is_named)
-        return false;
+    if (node->is_named)
+        client_node_send_words(
+            node, limit_ms, node_on_named, node->client, "CLIENT", "SETNAME", CLIENT_NAME, NULL);
+    return node->is_named;
+}
+
+bool client_node_name(struct client_node *node)
+{
     /* Outlasts a short limit, so that the error names the next request, which the user knows. */
     int64_t limit_ms = client_options(node->client)->request_ms;
-    client_node_send_words(node, limit_ms > CLIENT_REQUEST_MS ? limit_ms : CLIENT_REQUEST_MS,
-        node_on_named, node->client, "CLIENT", "SETNAME", CLIENT_NAME, NULL);
-    return true;
+    return node_send_name(node, limit_ms > CLIENT_REQUEST_MS ? limit_ms : CLIENT_REQUEST_MS);
 }
 
 const char *client_reason(const char *error)
