@@ -217,6 +217,9 @@ void step_ask_on(struct operation *operation, int node, unsigned connection, uns
 /* Does the same with words, of which the last is NULL, STEP_TRIES times, with the default limit. */
 void step_ask_words(struct operation *operation, int node, step_on_reply *on_reply, void *context,
     ...) __attribute__((sentinel));
+/* For a command whose reply doesn't matter. */
+void step_ignore_reply(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context);
 /* Drops all requests without an answer, and closes the connections. They open again when they are
  * needed. Not from inside an answer. */
 void step_close(struct operation *operation);

@@ -5,6 +5,7 @@
  * for a batch, so the listed keys are then measured, and those that don't fit wait for the next
  * one. */
 #include "console/client/client.h"
+#include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/operation/step_move.h"
 
@@ -45,15 +46,28 @@ unsigned step_batch_count_keys(const struct moving_slot *slot)
     return wanted < MOVE_KEYS_MAX ? (unsigned)wanted : MOVE_KEYS_MAX;
 }
 
+/* Only a source that never reports sizes gets the estimate. After a temporary failure, the key may
+ * have any size. */
+static int64_t step_batch_read_size(const struct moving_slot *slot, const redisReply *reply)
+{
+    if (reply == NULL)
+        return BATCH_BYTES;
+    if (reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0)
+        return reply->integer;
+    if (reply->type == REDIS_REPLY_NIL || reply_error_is(reply, "ASK"))
+        return 0;
+    return reply_error_is(reply, "NOPERM") || reply_error_is(reply, "ERR")
+               ? step_batch_estimate(slot)
+               : BATCH_BYTES;
+}
+
 /* The answers arrive in the order of the keys. */
 static void step_batch_on_size(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
     struct move_batch *batch = &slot->batch;
-    int64_t bytes = reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0
-                        ? reply->integer
-                        : step_batch_estimate(slot);
+    int64_t bytes = step_batch_read_size(slot, reply);
     if (batch->fitting == batch->measured && (batch->fitting == 0 || bytes <= batch->room)) {
         batch->room -= bytes;
         batch->fitting++;
@@ -78,6 +92,9 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
     for (size_t i = slot->argc - slot->keys; i < slot->argc; i++) {
         struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), slot->argv[i], BYTES("SAMPLES"),
             BYTES("1000") };
+        if (slot->source_imports)
+            step_move_slot_ask(
+                slot, slot->operation->move->source, step_ignore_reply, &BYTES("ASKING"), 1);
         step_move_slot_ask(slot, slot->operation->move->source, step_batch_on_size, argv, 5);
     }
 }

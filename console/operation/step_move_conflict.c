@@ -149,18 +149,13 @@ static void step_conflict_decide(struct moving_slot *slot)
 
 /* --- comparing --- */
 
-static void step_conflict_ignore(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-}
-
 /* Sends a command with the key, which the node serves although the slot is open. */
 static void step_conflict_ask(
     struct moving_slot *slot, int node, const char *command, step_on_reply *on_reply)
 {
     struct bytes asking = BYTES("ASKING"), argv[] = { bytes_of(command), step_conflict_key(slot) };
     step_move_slot_select(slot, node);
-    step_move_slot_ask(slot, node, step_conflict_ignore, &asking, 1);
+    step_move_slot_ask(slot, node, step_ignore_reply, &asking, 1);
     step_move_slot_ask(slot, node, on_reply, argv, 2);
 }
 

@@ -62,16 +62,11 @@ static void step_others_write_slots(const struct slot_set *slots, struct buffer 
     buffer_printf(name, "%u-%u", first, at);
 }
 
-static void step_others_on_named(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-}
-
 static void step_others_set_name(struct operation *operation, int node, const struct buffer *name)
 {
     struct bytes argv[] = { BYTES("CLIENT"), BYTES("SETNAME"), buffer_bytes(name) };
     step_ask_on(
-        operation, node, STEP_NAMED_CONNECTION, 1, LIMIT_MS, step_others_on_named, NULL, argv, 3);
+        operation, node, STEP_NAMED_CONNECTION, 1, LIMIT_MS, step_ignore_reply, NULL, argv, 3);
 }
 
 void step_move_repeat_name(struct operation *operation)

@@ -292,11 +292,6 @@ static void step_slot_on_target_told(
     step_slot_migrate_failed(context, step_slot_unserved);
 }
 
-static void step_slot_ignore_reply(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-}
-
 /* Tells the target the owner of the slots that it is importing, and that this step has yet to
  * begin. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
 static void step_slot_tell_target_of_rest(struct operation *operation)
@@ -312,8 +307,8 @@ static void step_slot_tell_target_of_rest(struct operation *operation)
         char number[8];
         snprintf(number, sizeof number, "%u", view->moves[i].slot);
         if (view->moves[i].importing && slot_set_has(&move->left, view->moves[i].slot))
-            step_ask_words(operation, move->target, step_slot_ignore_reply, NULL, "CLUSTER",
-                "SETSLOT", number, "NODE", step_slot_node_id(operation, move->source), NULL);
+            step_ask_words(operation, move->target, step_ignore_reply, NULL, "CLUSTER", "SETSLOT",
+                number, "NODE", step_slot_node_id(operation, move->source), NULL);
     }
 }
 

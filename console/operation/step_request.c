@@ -183,3 +183,8 @@ void step_close(struct operation *operation)
         operation->connections[i] = NULL;
     }
 }
+
+void step_ignore_reply(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+}

@@ -443,20 +443,37 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     node_expect(primary, "newest", "GET key");
 }
 
-Test(console_peers, large_keys_move_a_few_at_a_time, LONG_TEST)
+/* is_stray: the keys are on the node that doesn't own their slot. */
+static void move_large_keys(bool is_stray)
 {
     setenv("SERVER", "redis-server", 1);
     cluster = cluster_start(2, 0, "");
-    struct node *source = cluster->nodes[0];
-    for (int key = 0; key < 12; key++)
-        node_text(source, "SETRANGE {06S}%d 3000000 x", key);
-    for (int key = 12; key < 40; key++) /* the plan's sample has only these */
-        node_expect(source, "OK", "SET {06S}%d x", key);
-    expect_done(
-        "-p %d --yes reshard --to %d --range 0", node_port(source), node_port(cluster->nodes[1]));
+    struct node *source = cluster->nodes[is_stray], *target = cluster->nodes[!is_stray];
+    if (is_stray)
+        node_expect(source, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(target));
+    for (int key = 0; key < 40; key++) { /* the plan's sample has only the last ones */
+        node_expect(source, "OK", "ASKING");
+        node_text(source, "SETRANGE {06S}%d %d x", key, key < 12 ? 3000000 : 0);
+    }
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 STABLE");
+    const char *filler = cluster_find_key(cluster, source); /* these lower the node's average */
+    node_text(source, "EVAL %s 1 %s",
+        "for i = 1, 5000 do redis.call('SET', '{' .. KEYS[1] .. '}' .. i, i) end", filler);
+    slotctl("-p %d --yes %s", node_port(source),
+        is_stray ? "fix" : scratch_printf("reshard --to %d --range 0", node_port(target)));
+    cr_assert_eq(node_integer(target, "DBSIZE"), 40, "%s", slotctl_output);
     const char *calls = strstr(node_text(source, "INFO commandstats"), "cmdstat_migrate:calls=");
     cr_expect_geq(atoi(strchr(calls, '=') + 1), 5);
-    node_expect(cluster->nodes[1], "40", "DBSIZE");
+}
+
+Test(console_peers, large_keys_move_a_few_at_a_time, LONG_TEST)
+{
+    move_large_keys(false);
+}
+
+Test(console_peers, large_keys_return_to_their_owner_a_few_at_a_time, LONG_TEST)
+{
+    move_large_keys(true);
 }
 
 Test(console_peers, a_conflict_names_its_database, VARIANT_TEST)
