@@ -512,8 +512,7 @@ static bool cli_keys_find_failovers(
     if (added != MODEL_NOBODY)
         cli_print(keys->cli,
             "warning: %s has become a primary in the meantime, so slotctl can't tell whether it "
-            "has lost keys "
-            "in a restart or failover. If there was one, run this command again\n",
+            "has lost keys in a restart or failover. If there was one, run this command again\n",
             finding_node_name(model, added).text);
     return !slot_set_is_empty(slots);
 }

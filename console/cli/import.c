@@ -268,8 +268,7 @@ static void import_report_evictions(struct import *import)
         return;
     error_set(&text,
         "the source has evicted %s in the meantime, so this cluster may lack them too. Reading "
-        "keys needs "
-        "some memory there, which counts toward its maxmemory",
+        "keys needs some memory there, which counts toward its maxmemory",
         format_keys(&keys, count));
     if (import->follow || import->refusal.text[0] != '\0')
         cli_announce(import->cli, "warning: %s", text.text);
@@ -305,11 +304,10 @@ static int import_report(struct import *import, const struct cli_keys *total)
             import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,
-        import->replace
-            ? ". That overwrites all keys again, even if clients have changed them since. Without "
-              "--replace, and with slotctl resume, only missing keys are copied: those that "
-              "weren't overwritten yet keep their old values"
-            : "");
+        import->replace ? ". That overwrites all keys again, even if clients have changed them "
+                          "since. Without --replace, and with slotctl resume, only missing keys "
+                          "are copied: those that weren't overwritten yet keep their old values"
+                        : "");
 }
 
 static int import_copy_all(void *context)
@@ -534,9 +532,7 @@ const struct cli_command import_command = {
         "redis://USER:PASSWORD@HOST:PORT. @NAME takes the address, password and certificates from "
         "~/.config/slotctl/config. --map applies to the source, too. The source keeps its keys, "
         "but needs about 2 MB and the size of its largest key free below maxmemory; evictions "
-        "there are reported. "
-        "Stop its clients first, or use "
-        "--follow. To continue after an "
+        "there are reported. Stop its clients first, or use --follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "

@@ -199,8 +199,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     if (code == CLI_USAGE && gone != NULL)
         code = cli_fail(cli, CLI_PROBLEM,
             "this operation can't be %s, because node %.8s is no longer in the cluster. If it is "
-            "still running, "
-            "it may have keys: bring it back with slotctl fix. Otherwise run the "
+            "still running, it may have keys: bring it back with slotctl fix. Otherwise run the "
             "command yourself with another node; slotctl resume %u --forget removes the operation "
             "from the list",
             back ? "undone" : "finished", gone, entry->number);

@@ -27,12 +27,10 @@ static void findings_find_lost_keys(
             finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "%slook for other copies before they are overwritten: RDB and append-only files "
-            "on the shard's current and former nodes (slotd also keeps dump.rdb.replaced-*), and "
-            "backups. slotctl "
-            "restore FILE --missing restores "
-            "keys from an RDB file. To remove this message, use :dismiss in the dashboard, or "
-            "slotctl check --dismiss",
+            "%slook for other copies before they are overwritten: RDB and append-only files on the "
+            "shard's current and former nodes (slotd also keeps dump.rdb.replaced-*), and backups. "
+            "slotctl restore FILE --missing restores keys from an RDB file. To remove this "
+            "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             first.text);
     }
 }
@@ -82,8 +80,7 @@ static void findings_add_deadline(struct finding *finding, const struct model_no
     if (model_node_is_slotd(replica))
         text_print(finding->advice + len, sizeof finding->advice - len,
             ". If it can reach the primary, %s synchronizes by itself after a minute or more, and "
-            "first "
-            "saves its keys as dump.rdb.replaced-*: from then on, restore that file instead",
+            "first saves its keys as dump.rdb.replaced-*: from then on, restore that file instead",
             finding->name);
 }
 

@@ -361,8 +361,8 @@ static void findings_find_surplus(
             finding_advise(finding,
                 "run SAVE on the replica and copy its RDB file, because a full sync deletes such "
                 "writes; if it has had one since its primary took over, they are gone. Otherwise, "
-                "to serve them, fail over to the replica, and then replace its former "
-                "primary. If nobody needs them, run CONFIG RESETSTAT on the primary");
+                "to serve them, fail over to the replica, and then replace its former primary. If "
+                "nobody needs them, run CONFIG RESETSTAT on the primary");
     }
 }
 

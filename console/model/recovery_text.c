@@ -354,8 +354,8 @@ struct finding_text recovery_advise_on_former_replica(const struct model *model,
     if (recovery_has_orphaned_keys(model, replica))
         text_print(text.text, sizeof text.text,
             "first run SAVE on replica %s, and copy its RDB file for slotctl restore FILE "
-            "--missing: it has %s "
-            "that may be from this shard, and deletes them when it synchronizes. Then ",
+            "--missing: it has %s that may be from this shard, and deletes them when it "
+            "synchronizes. Then ",
             finding_node_name(model, replica).text, format_keys(&keys, figures->keys));
     else
         text_print(text.text, sizeof text.text,
@@ -399,8 +399,8 @@ static void recovery_advise_start(const struct model *model, int primary,
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "start %s again to serve these slots. Its keys are lost, unless SHUTDOWN SAVE has "
-            "written "
-            "an RDB file: it saves nothing to disk by itself, and no other node has them%s%s",
+            "written an RDB file: it saves nothing to disk by itself, and no other node has "
+            "them%s%s",
             name.text, copy.text, recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
         text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
@@ -414,10 +414,9 @@ static void recovery_advise_start(const struct model *model, int primary,
             others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
     else if (recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
-            "find out whether %s or %s has the newest data on disk; slotctl can't "
-            "tell. "
-            "Start that node first, and if it is a replica, let it take over: otherwise the data "
-            "of %s replaces its own",
+            "find out whether %s or %s has the newest data on disk; slotctl can't tell. Start that "
+            "node first, and if it is a replica, let it take over: otherwise the data of %s "
+            "replaces its own",
             name.text, replicas.text, name.text);
     else
         text_print(text, size,

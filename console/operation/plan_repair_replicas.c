@@ -54,8 +54,7 @@ bool plan_repair_replica(const struct repair *repair)
     if (!on_one_host || !spare_find_swap(model, shard, &own, &other))
         return error_set(repair->error,
             "no other shard can spare a replica that is able to synchronize with this primary: "
-            "start an empty node%s, then run slotctl add "
-            "HOST:PORT --to %s",
+            "start an empty node%s, then run slotctl add HOST:PORT --to %s",
             on_one_host ? " on another host" : "", repair->finding->name);
     int others = model_find_id(model, &model->nodes[other]->primary);
     repair->plan->has_price = true;

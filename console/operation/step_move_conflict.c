@@ -115,8 +115,7 @@ static void step_conflict_end(struct moving_slot *slot)
     else
         text_print(keep, sizeof keep,
             ". They may be newer if %s has restarted or failed over: to keep them, %sDEL each key "
-            "on "
-            "that node",
+            "on that node",
             step_node_name(operation, operation->move->source), select);
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
