@@ -316,6 +316,16 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY && !node->replica && node->figures_at == 0) {
+        finding_advise(finding,
+            "if it was a primary, and keys have been missing since its failover, first copy its "
+            "files: it deletes its data when it continues. "
+            "To save keys that are only in its memory, block its connections to the other nodes "
+            "before it continues, and run SAVE on it. "
+            "Then check its process: %s",
+            finding_stuck_reasons);
+        return;
+    }
     if (primary == MODEL_NOBODY || recovery_is_covered(model, index, primary)) {
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
         return;
@@ -530,10 +540,20 @@ void recovery_advise_on_stuck(struct finding *finding, const struct model *model
         text_print(copy.text, sizeof copy.text,
             "copy the files of %s%s%s, which may have newer data for slotctl restore, and then ",
             has_files ? name.text : "", has_files && has_others ? " and " : "", others.text);
+    struct finding_text save = { "" };
+    if (stuck != primary && recovery->copy != RECOVERY_NO_COPY)
+        text_print(save.text, sizeof save.text,
+            "first run SAVE on %s%s%s and copy the RDB file, which may have newer data (%s). "
+            "Then, ",
+            finding_node_name(model, recovery->replica).text,
+            recovery->rival != MODEL_NOBODY ? " and " : "",
+            recovery->rival != MODEL_NOBODY ? finding_node_name(model, recovery->rival).text : "",
+            recovery_describe_copy(model, primary, recovery).text);
     finding_advise(finding,
-        "%s%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
+        "%s%s%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
         "memory",
-        aof.text, copy.text, finding_node_name(model, stuck).text, finding_stuck_reasons);
+        save.text, aof.text, copy.text, finding_node_name(model, stuck).text,
+        finding_stuck_reasons);
 }
 
 /* Restarting such a node would destroy what it has. Empty: there is none. */

@@ -58,6 +58,22 @@ static bool plan_repair_knows_keys(const struct repair *repair, const struct mod
                (repair->uncounted || plan_repair_has_all(repair, &node->counted)));
 }
 
+/* Whether the node doesn't answer, and may have keys in these slots. If they have an owner, other
+ * primaries with slots don't count. */
+static bool plan_repair_may_hold_keys(const struct repair *repair, int index)
+{
+    const struct model *model = repair->model;
+    const struct model_node *node = model->nodes[index];
+    int owner = model_find_id(model, &repair->finding->node);
+    if (!model_node_is_lost(node))
+        return false;
+    if (owner == MODEL_NOBODY || !model_node_is_lost(model->nodes[owner]))
+        return !node->replica;
+    return node->replica
+               ? node->shard == model->nodes[owner]->shard && recovery_may_have_data(model, node)
+               : index == owner || node->slot_count == 0;
+}
+
 /* Whether that is known for all primaries. If not, the error names one, if possible one that is
  * lost. */
 static bool plan_repair_knows_all_keys(const struct repair *repair)
@@ -66,7 +82,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     int unknown = MODEL_NOBODY;
     char why[480];
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (model_node_is_lost(model->nodes[i]) && !model->nodes[i]->replica) {
+        if (plan_repair_may_hold_keys(repair, i) && !model->nodes[i]->replica) {
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
             int shard = model->nodes[i]->shard;
             bool is_alone = recovery.replica == MODEL_NOBODY &&
@@ -263,7 +279,7 @@ static void plan_repair_note_loss(const struct repair *repair)
 {
     const struct model *model = repair->model;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
+        if (plan_repair_may_hold_keys(repair, i))
             plan_note(repair->plan,
                 "%s may have keys in these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "

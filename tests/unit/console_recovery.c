@@ -352,6 +352,7 @@ Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_not
     set_replica(OLD, "master_link_down_since_seconds:900");
     const char *advice = advice_after(MODEL_NO_ANSWER);
     cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
+    cr_expect_not_null(strstr(advice, "first run SAVE on 7005"), "%s", advice);
     advice = advice_after(MODEL_NO_CONNECTION);
     cr_expect_not_null(strstr(advice, "don't kill 7004"), "%s", advice);
     set_saving(7001, "", "yes");
