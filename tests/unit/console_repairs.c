@@ -497,6 +497,27 @@ Test(console_repairs, slots_are_not_assigned_while_a_replica_without_a_primary_h
     expect_assignment("replica 7005 has 300 keys");
 }
 
+Test(console_repairs, the_slots_of_a_shard_that_is_gone_are_assigned_only_with_consent)
+{
+    struct plan plan = { 0 };
+    struct error error = { "" };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7005);
+    fake_cluster_silence(model, 7001);
+    model->nodes[fake_cluster_find(model, 7001)]->health = MODEL_FAILED;
+    model->merged_at += 600000;
+    model->merged_wall += 600000;
+    findings_update(model, model->merged_at, model->merged_wall);
+    const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+    cr_expect_not(plan_repair(model, finding, NULL, &plan, &error));
+    cr_assert(
+        plan_repair(model, finding, &(struct plan_loss){ .slots = finding->slots }, &plan, &error),
+        "%s", error.text);
+    expect_plan_text_with(&plan, "7005 may have keys in these slots");
+    plan_free(&plan);
+}
+
 Test(console_repairs, slots_are_not_assigned_if_a_forgotten_node_was_seen_with_their_keys)
 {
     setenv("XDG_STATE_HOME", scratch_folder(), 1);
