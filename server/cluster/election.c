@@ -30,6 +30,9 @@
  * nodes' view. So the requests have the flag of a manual failover. How long the replica was without
  * its primary does not matter then: any data is better than none.
  *
+ * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
+ * that accepts connections, but not for one that is down: an empty primary would begin to serve.
+ *
  * A replica first applies all writes of its primary that it has received.
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
@@ -53,6 +56,7 @@ enum {
     DELAY_OF_RANK = 1000,
     FAST_DELAY = 50,
     FAST_RANDOM = 50,
+    SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
     REQUEST_AGAIN = 500,
     IN_VAIN = 1000,     /* after two requests there should be enough votes */
     TIMEOUT_MIN = 2000, /* an election lasts two node timeouts, but at least this long */
@@ -79,29 +83,31 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
 }
 
 /* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
- * Otherwise both would ask for votes at about the same time, and could split them. After a start,
- * a sibling's offset is unknown until its first message, and may well be the higher one. */
+ * Otherwise both would ask for votes at about the same time, and could split them. */
 static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset)
 {
     unsigned rank = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        bool wins_tie =
-            node->offset == offset && strcmp(node->id.text, cluster->myself->id.text) < 0;
-        bool goes_first =
-            (wins_tie || node->offset_time == 0) && !node_has(node, NODE_FAIL | NODE_PFAIL);
-        rank += election_is_sibling(cluster, node) && (node->offset > offset || goes_first);
+        bool wins_tie = node->offset == offset && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
+                        strcmp(node->id.text, cluster->myself->id.text) < 0;
+        rank += election_is_sibling(cluster, node) && (node->offset > offset || wins_tie);
     }
     return rank;
 }
 
-/* Whether this is the best of all replicas that answer, and no newer offset can change that. */
-static bool election_is_surely_first(const struct cluster *cluster, uint64_t offset, int64_t since)
+/* Whether this is the best of all replicas that answer, and no newer offset can change that. When a
+ * whole cluster restarts, a sibling's FAIL may only be from nodes.conf. */
+static bool election_is_surely_first(
+    const struct cluster *cluster, const struct cluster_replication *replication, int64_t since)
 {
+    uint64_t offset = replication->offset;
     const struct cluster_node *myself = cluster->myself;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (!election_is_sibling(cluster, node) || node_has(node, NODE_FAIL | NODE_PFAIL))
+        bool may_be_back = node->offset_time == 0 && replication->primary_lost_data;
+        if (!election_is_sibling(cluster, node) ||
+            (node_has(node, NODE_FAIL | NODE_PFAIL) && !may_be_back))
             continue;
         bool better =
             node->offset > offset ||
@@ -208,7 +214,7 @@ static bool election_may_start_early(
         election->fast_start_time =
             cluster->now + FAST_DELAY + (int64_t)cluster_random_below(cluster, FAST_RANDOM);
     return cluster->now >= election->fast_start_time &&
-           election_is_surely_first(cluster, replication->offset, since);
+           election_is_surely_first(cluster, replication, since);
 }
 
 /* Whether this node may have received writes of its primary that it has not applied yet. After a
@@ -221,6 +227,19 @@ static bool election_awaits_stream(
         replication->behind || (cluster->myself->primary->refusals.crashed && replication->link_up);
     return has_more && cluster->manual_failover.deadline == 0 &&
            cluster->now - cluster->election.start_time < cluster->config.node_timeout;
+}
+
+static bool election_awaits_sibling(const struct cluster *cluster)
+{
+    if (cluster->manual_failover.deadline != 0 ||
+        cluster->now - cluster->election.scheduled >= SILENT_DELAY)
+        return false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (election_is_sibling(cluster, node) && node->offset_time == 0 && link_is_up(node))
+            return true;
+    }
+    return false;
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -335,8 +354,11 @@ void election_check(struct cluster *cluster)
         return;
     }
     election_update_rank(cluster, replication.offset);
-    if (!election_awaits_stream(cluster, &replication) &&
-        (cluster->now >= election->start_time || election_may_start_early(cluster, &replication)))
+    if (election_awaits_sibling(cluster))
+        election_log_reason(cluster, "Waiting for the offset of another replica.");
+    else if (!election_awaits_stream(cluster, &replication) &&
+             (cluster->now >= election->start_time ||
+                 election_may_start_early(cluster, &replication)))
         election_begin(cluster);
 }
 

@@ -459,8 +459,9 @@ Test(last_copy_primary, one_of_several_replicas_replaces_an_empty_primary, CASE_
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
-/* A replica that has just started doesn't know yet that its sibling has more. */
-Test(last_copy_primary, restarted_replica_ranks_itself_below_a_silent_sibling, CASE_TEST)
+/* A replica that has just started doesn't know yet whether its sibling has more. Returns whether it
+ * has waited for that sibling. */
+static bool restart_beside_sibling(void (*fail)(struct node *node))
 {
     struct cluster *cluster = cluster_start(3, 2, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[3],
@@ -469,13 +470,23 @@ Test(last_copy_primary, restarted_replica_ranks_itself_below_a_silent_sibling, C
     wait_until(20000, node_in_sync(outdated, primary) && node_in_sync(sibling, primary));
     node_expect(outdated, "OK", "SAVE");
     node_kill(outdated);
-    node_pause(sibling);
+    fail(sibling);
     node_kill(primary);
     node_restart(primary);
     node_restart(outdated);
-    wait_until(20000, node_log_has(outdated, "Start of election delayed"));
-    cr_expect(node_log_has(outdated, "(rank #1,"), "%s", node_log(outdated));
-    wait_until(20000, node_has_role(outdated, "master"));
+    wait_until(20000, node_log_has(outdated, "Failover election won"));
+    return node_log_has(outdated, "Waiting for the offset");
+}
+
+Test(last_copy_primary, restarted_replica_waits_for_a_sibling_that_stalls, CASE_TEST)
+{
+    cr_expect(restart_beside_sibling(node_pause));
+}
+
+/* The empty primary would accept writes meanwhile. */
+Test(last_copy_primary, restarted_replica_does_not_wait_for_a_sibling_that_is_down, CASE_TEST)
+{
+    cr_expect_not(restart_beside_sibling(node_kill));
 }
 
 /* However many keys the primary has by then. */
