@@ -70,16 +70,23 @@ static int64_t takeover_silent_for(const struct model *model, int viewer, int in
     return ms > 0 ? ms : 0;
 }
 
-/* The same for the newest pong that any node has received, at the last merge. */
+/* The same for the newest pong that any node has received, at the last merge. A node reports its
+ * own start as the last pong of those in its nodes.conf, so that time counts only if no node has
+ * another. */
 static int64_t takeover_silent_to_all_for(const struct model *model, const struct model_node *node)
 {
-    int64_t least = INT64_MAX;
+    enum { START_MS = 2000 }; /* the uptime is in whole seconds */
+    int64_t least = INT64_MAX, least_at_start = INT64_MAX;
     int index = model_find_id(model, &node->id);
     for (int i = 0; i < (int)model->node_count; i++) {
         int64_t silent = takeover_silent_for(model, i, index, model->merged_wall);
-        least = silent < least ? silent : least;
+        int64_t uptime = model->nodes[i]->figures.uptime * 1000;
+        int64_t *best = uptime >= 0 && silent > uptime - START_MS && silent < uptime + START_MS
+                            ? &least_at_start
+                            : &least;
+        *best = silent < *best ? silent : *best;
     }
-    return least;
+    return least != INT64_MAX ? least : least_at_start;
 }
 
 int64_t takeover_lost_for(const struct model *model, const struct model_node *node)

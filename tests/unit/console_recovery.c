@@ -199,6 +199,8 @@ Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY);
     model->nodes[fake_cluster_find(model, 7003)]->view.lines[0].pong_received += 500000;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+    model->nodes[fake_cluster_find(model, 7003)]->figures.uptime = 100; /* that was its start */
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY);
 }
 
 /* Nothing else has the keys, so `fix` needs no permission to lose any. */
