@@ -58,20 +58,18 @@ static bool plan_repair_knows_keys(const struct repair *repair, const struct mod
                (repair->uncounted || plan_repair_has_all(repair, &node->counted)));
 }
 
-/* Whether the node doesn't answer, and may have keys in these slots. If they have an owner, other
- * primaries with slots don't count. */
-static bool plan_repair_may_hold_keys(const struct repair *repair, int index)
+/* The owner of the slots if it is lost, or else any lost primary; MODEL_NOBODY: there is none. */
+static int plan_repair_find_lost_primary(const struct repair *repair)
 {
     const struct model *model = repair->model;
-    const struct model_node *node = model->nodes[index];
-    int owner = model_find_id(model, &repair->finding->node);
-    if (!model_node_is_lost(node))
-        return false;
-    if (owner == MODEL_NOBODY || !model_node_is_lost(model->nodes[owner]))
-        return !node->replica;
-    return node->replica
-               ? node->shard == model->nodes[owner]->shard && recovery_may_have_data(model, node)
-               : index == owner || node->slot_count == 0;
+    int found = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (model_node_is_lost(node) && !node->replica &&
+            (found == MODEL_NOBODY || node_id_equal(&node->id, &repair->finding->node)))
+            found = i;
+    }
+    return found;
 }
 
 /* Whether that is known for all primaries. If not, the error names one, if possible one that is
@@ -79,10 +77,10 @@ static bool plan_repair_may_hold_keys(const struct repair *repair, int index)
 static bool plan_repair_knows_all_keys(const struct repair *repair)
 {
     const struct model *model = repair->model;
-    int unknown = MODEL_NOBODY;
+    int unknown = MODEL_NOBODY, lost = plan_repair_find_lost_primary(repair);
     char why[480];
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (plan_repair_may_hold_keys(repair, i) && !model->nodes[i]->replica) {
+        if (i == lost) {
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
             int shard = model->nodes[i]->shard;
             bool is_alone = recovery.replica == MODEL_NOBODY &&
@@ -274,12 +272,20 @@ static bool plan_repair_choose_owners(const struct repair *repair, const struct 
     return plan_repair_share_out(model, &others, shares);
 }
 
+/* Whether the node is down, and isn't just a replica of a primary that answers. */
+static bool plan_repair_may_hold_keys(const struct model *model, const struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return model_node_is_lost(node) &&
+           (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]));
+}
+
 /* The user accepts that the keys are lost. A node that is down may still have them on its disk. */
 static void plan_repair_note_loss(const struct repair *repair)
 {
     const struct model *model = repair->model;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (plan_repair_may_hold_keys(repair, i))
+        if (plan_repair_may_hold_keys(model, model->nodes[i]))
             plan_note(repair->plan,
                 "%s may have keys in these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "
