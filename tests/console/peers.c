@@ -459,6 +459,7 @@ static void move_large_keys(bool is_stray)
     const char *filler = cluster_find_key(cluster, source); /* these lower the node's average */
     node_text(source, "EVAL %s 1 %s",
         "for i = 1, 5000 do redis.call('SET', '{' .. KEYS[1] .. '}' .. i, i) end", filler);
+    node_text(source, "SETRANGE %s 40000000 x", filler); /* a small source isn't measured */
     slotctl("-p %d --yes %s", node_port(source),
         is_stray ? "fix" : scratch_printf("reshard --to %d --range 0", node_port(target)));
     cr_assert_eq(node_integer(target, "DBSIZE"), 40, "%s", slotctl_output);
