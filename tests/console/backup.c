@@ -379,10 +379,11 @@ static void import_makes_the_source_evict_nothing(void)
         node_expect(target, "100", "DBSIZE");
     }
 
+    node_expect(source, "OK", "CONFIG RESETSTAT");
     node_expect(target, "OK", "CLIENT PAUSE 600000 WRITE");
     pid_t pid = slotctl_start(folder("output"),
         scratch_printf("-p %d --yes import %s", node_port(target), node_address(source)));
-    wait_until(30000, node_info_number(target, "blocked_clients") > 0);
+    wait_until(30000, strstr(node_text(source, "INFO commandstats"), "cmdstat_dump:") != NULL);
     node_expect(source, "OK", "CONFIG SET maxmemory %lld", (long long)used - 6000000);
     wait_until(30000, node_integer(source, "DBSIZE") < 100);
     node_expect(target, "OK", "CLIENT UNPAUSE");
@@ -621,8 +622,7 @@ Test(console_backup, only_one_slotctl_continues_a_restore, VARIANT_TEST)
     terminal_wait(terminal, 30000, "Restore them?");
     node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
     pid_t pid = slotctl_start(folder("second"), scratch_printf("%s --accept-loss", restore));
-    wait_until(30000, strstr(file_read(folder("second"), NULL) ?: "", "continuing") != NULL &&
-                          node_info_number(node, "blocked_clients") > 0);
+    wait_until(30000, (slotctl("-p %d resume", node_port(node)), slotctl_printed("running")));
     cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("working on the same keys"), "%s", slotctl_output);
     node_expect(node, "OK", "CLIENT UNPAUSE");
