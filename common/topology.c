@@ -323,7 +323,8 @@ static bool topology_read_lines(struct parser *parser, struct bytes text, struct
     struct bytes line;
     while (topology_next_part(&text, '\n', &line)) {
         parser->line++;
-        line.len -= line.len > 0 && line.data[line.len - 1] == '\r';
+        if (line.len > 0 && line.data[line.len - 1] == '\r')
+            line.len--;
         if (line.len != 0 && !topology_read_line(parser, line, error))
             return false;
     }

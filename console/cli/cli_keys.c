@@ -511,8 +511,9 @@ static bool cli_keys_find_failovers(
     }
     if (added != MODEL_NOBODY)
         cli_print(keys->cli,
-            "warning: %s has become a primary in the meantime, so slotctl can't tell whether it "
-            "has lost keys in a restart or failover. If there was one, run this command again\n",
+            "warning: %s became a primary while keys were being written, so slotctl can't tell "
+            "whether it has lost any. If it was restarted or took over in a failover, run this "
+            "command again\n",
             finding_node_name(model, added).text);
     return !slot_set_is_empty(slots);
 }

@@ -28,7 +28,7 @@
 enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW, IMPORT_ACCEPT_LOSS };
 
 enum {
-    /* Of the values that are requested at once. The replies count toward the source's maxmemory. */
+    /* Limits the values requested at once: the replies count toward the source's maxmemory. */
     PART_BYTES = 1024 * 1024,
     ATTEMPTS = 5,
     PAUSE_MS = 1000, /* between attempts */
@@ -305,8 +305,8 @@ static int import_report(struct import *import, const struct cli_keys *total)
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,
         import->replace ? ". That overwrites all keys again, even if clients have changed them "
-                          "since. Without --replace, and with slotctl resume, only missing keys "
-                          "are copied: those that weren't overwritten yet keep their old values"
+                          "since. If you omit --replace or use slotctl resume, only missing keys "
+                          "are copied, and keys that weren't overwritten yet keep their old values"
                         : "");
 }
 
@@ -531,9 +531,10 @@ const struct cli_command import_command = {
         "SOURCE is a single server or any node of a cluster, given as HOST:PORT or "
         "redis://USER:PASSWORD@HOST:PORT. @NAME takes the address, password and certificates from "
         "~/.config/slotctl/config. --map applies to the source, too. The source keeps its keys, "
-        "but needs about 2 MB and the size of its largest key free below maxmemory; evictions "
-        "there are reported. It may need more if a few large elements make up most of a collection "
-        "of more than 1,000. Stop its clients first, or use --follow. To continue after an "
+        "unless reading them takes it over maxmemory; slotctl reports such evictions. Leave room "
+        "for about 2 MB plus the largest key, and more if collections with over 1,000 elements "
+        "contain a few very large ones. Stop its clients first, or use --follow. To continue after "
+        "an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "

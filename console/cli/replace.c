@@ -244,8 +244,8 @@ static int replace_check(struct replacement *replacement)
         const struct model_node *old = model->nodes[request.node];
         if (old->slot_count > 0 && model_node_is_lost(old))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s doesn't answer, so its replica can't synchronize with it. First restore its "
-                "slots as slotctl check advises",
+                "%s doesn't answer, so its replica can't synchronize with it. Recover the shard "
+                "first; slotctl check shows how",
                 finding_node_name(model, request.node).text);
         struct finding_text risk =
             replica_json_describe(model, model_find_address(model, &replacement->address),

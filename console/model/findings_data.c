@@ -27,8 +27,8 @@ static void findings_find_lost_keys(
             finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "%slook for other copies before they are overwritten: RDB and append-only files on the "
-            "shard's current and former nodes (slotd also keeps dump.rdb.replaced-*), and backups. "
+            "%slook for other copies before they are overwritten: backups, and the RDB, "
+            "append-only and dump.rdb.replaced-* files on the shard's current and former nodes. "
             "slotctl restore FILE --missing restores keys from an RDB file. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             first.text);
@@ -67,7 +67,7 @@ static void findings_find_saved_keys(
         finding_advise(finding,
             "if keys are missing, run slotctl restore FILE --missing with %s from its working "
             "directory, and with any earlier copies there. This also brings back keys that clients "
-            "have deleted. If values have gone back to older ones, use --replace instead, which "
+            "have deleted. If values have been rolled back, use --replace instead, which "
             "also undoes later changes",
             figures->copy_file);
     }
@@ -79,8 +79,9 @@ static void findings_add_deadline(struct finding *finding, const struct model_no
     size_t len = strlen(finding->advice);
     if (model_node_is_slotd(replica))
         text_print(finding->advice + len, sizeof finding->advice - len,
-            ". If it can reach the primary, %s synchronizes by itself after a minute or more, and "
-            "first saves its keys as dump.rdb.replaced-*: from then on, restore that file instead",
+            ". If it can reach the primary, %s synchronizes by itself after a minute or more. It "
+            "first saves its keys as dump.rdb.replaced-*, so if that has already happened, restore "
+            "that file instead",
             finding->name);
 }
 
@@ -169,7 +170,7 @@ static void findings_find_last_seen(
 static bool findings_has_keeper(const struct model *model, int primary)
 {
     int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
-    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    unsigned count = model_shard_replicas(model, shard, replicas);
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *replica = model->nodes[replicas[r]];
         if (model_node_is_slotd(replica) && !model_node_is_lost(replica) && !replica->no_failover &&

@@ -364,8 +364,8 @@ struct finding_text recovery_advise_on_former_replica(const struct model *model,
     if (recovery_has_orphaned_keys(model, replica))
         text_print(text.text, sizeof text.text,
             "first run SAVE on replica %s, and copy its RDB file for slotctl restore FILE "
-            "--missing: it has %s that may be from this shard, and deletes them when it "
-            "synchronizes. Then ",
+            "--missing: it has %s that may be from this shard, and its next synchronization will "
+            "delete them. Then ",
             finding_node_name(model, replica).text, format_keys(&keys, figures->keys));
     else
         text_print(text.text, sizeof text.text,
@@ -409,7 +409,7 @@ static void recovery_advise_start(const struct model *model, int primary,
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "start %s again to serve these slots. Its keys are lost, unless SHUTDOWN SAVE has "
-            "written an RDB file: it saves nothing to disk by itself, and no other node has "
+            "written an RDB file: automatic saving is disabled, and no other node has "
             "them%s%s",
             name.text, copy.text, recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
@@ -445,7 +445,7 @@ static struct finding_text recovery_reason(
         return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
     if (recovery_disk_of(primary) == RECOVERY_DISK_EMPTY)
         return (struct finding_text){
-            "doesn't save its data by itself, so it would come back empty or with its last RDB file"
+            "has automatic saving disabled, so it would come back empty or with its last RDB file"
         };
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         return (struct finding_text){ "may come back without its data" };
@@ -493,8 +493,9 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
             recovery->copy != RECOVERY_FULL_COPY))
         text_print(aof, sizeof aof,
-            "if %s was writing an append-only file when it stopped (its log must show no failed "
-            "writes and, after CONFIG SET, a finished rewrite), %sstart %s again with appendonly "
+            "if %s was writing an append-only file when it stopped (its log must show no write "
+            "errors; if that file was enabled with CONFIG SET, it must also show a finished "
+            "rewrite), %sstart %s again with appendonly "
             "yes; otherwise ",
             name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
     if (recovery->file_may_be_newer)

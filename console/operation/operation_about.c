@@ -287,7 +287,7 @@ json_t *operation_about_command(const char *name, const char *summary, json_t *l
 {
     json_t *nodes = json_object(), *id;
     size_t i;
-    char valid[500]; /* it may quote a path, or a part of one */
+    char valid[500]; /* JSON needs valid UTF-8, but the summary may quote a truncated path */
     text_print(valid, sizeof valid, "%s", summary);
     json_array_foreach(changes, i, id)
     {

@@ -61,7 +61,7 @@ bool plan_repair_replica(const struct repair *repair)
     plan_note(repair->plan, "until the data is copied, %s has no replica%s",
         finding_node_name(model, others).text,
         recovery_saves_nothing(model->nodes[others])
-            ? ", and it saves nothing to disk: make a backup first"
+            ? "; it has no persistence, so make a backup first"
             : "");
     plan_repair_hand_replica(repair, other, primary);
     plan_repair_hand_replica(repair, own, others);

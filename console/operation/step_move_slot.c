@@ -224,9 +224,9 @@ static void step_slot_migrate_failed(struct moving_slot *slot, const char *error
     if (slot->failures == 1 && !step_slot_others_fail(slot))
         step_log(slot->operation, "slot %u: MIGRATE failed, retrying: %.300s%s", slot->number,
             error,
-            strncmp(error, "IOERR", 5) == 0
-                ? ". Its keys may still arrive, so any that clients delete now may come back"
-                : "");
+            strncmp(error, "IOERR", 5) == 0 ? ". The keys may still reach the target, so keys that "
+                                              "clients delete now can reappear"
+                                            : "");
     slot->next = step_slot_ask_target;
     event_add(slot->timer, &wait);
 }
