@@ -3,7 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
-#include "console/model/recovery_text.h"
+#include "console/model/recovery_backup.h"
 #include <stdio.h>
 #include <time.h>
 
@@ -20,7 +20,7 @@ static void findings_find_refused_tls(
             "TLS connection to %s failed: %.*s", finding_node_name(model, i).text,
             (int)(advice != NULL ? advice - why : (long)strlen(why)), why);
         finding_advise(finding, "%s", advice != NULL ? advice + 2 : "");
-        recovery_advise_backup_first(finding, model, i);
+        recovery_backup_advise_first(finding, model, i);
     }
 }
 
@@ -92,7 +92,7 @@ static void findings_find_expiring_kind(
     }
     finding_advise(
         finding, "renew it, then reload it: CONFIG SET %s", certificate_kinds[kind].directives);
-    recovery_advise_backup_first(finding, model, MODEL_NOBODY);
+    recovery_backup_advise_first(finding, model, MODEL_NOBODY);
 }
 
 static void findings_find_expiring(

@@ -3,7 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
-#include "console/model/recovery_text.h"
+#include "console/model/recovery_backup.h"
 
 enum {
     NEARLY_PERCENT = 90,
@@ -28,7 +28,7 @@ static void findings_add_full(
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
     finding_advise(finding, "close some client connections: while the node is full, maxclients "
                             "can't be raised remotely");
-    recovery_advise_backup_first(finding, model, node);
+    recovery_backup_advise_first(finding, model, node);
     findings_mark_rejecting(finding);
 }
 
@@ -53,7 +53,7 @@ static void findings_find_many_clients(
             (long long)connections, (long long)figures->clients_max);
         if (recovery_is_shielded_by_maxclients(model, i)) {
             finding_advise(finding, "raise maxclients, or close some client connections");
-            recovery_advise_backup_first(finding, model, i);
+            recovery_backup_advise_first(finding, model, i);
         } else {
             finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         }

@@ -5,6 +5,7 @@
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include <string.h>
 
@@ -13,10 +14,13 @@ enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct finding_text first = { "" };
+    struct recovery_holder holders[RECOVERY_OTHERS_MAX];
+    unsigned count = 0;
     for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
-        if (recovery_has_orphaned_keys(model, i) && !recovery_is_last_copy(model, i))
-            first = recovery_advise_on_former_replica(model, i);
+        if (count < RECOVERY_OTHERS_MAX && recovery_has_orphaned_keys(model, i) &&
+            !recovery_is_last_copy(model, i))
+            holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, true };
+    struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
         const struct model_event *loss = &model->log.losses[i];
         struct format at;
@@ -27,11 +31,11 @@ static void findings_find_lost_keys(
             finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "%slook for other copies before they are overwritten: backups, and the RDB, "
+            "%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
             "append-only and dump.rdb.replaced-* files on the shard's current and former nodes. "
             "slotctl restore FILE --missing restores keys from an RDB file. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
-            first.text);
+            count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "");
     }
 }
 

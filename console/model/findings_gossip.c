@@ -3,7 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
-#include "console/model/recovery_text.h"
+#include "console/model/recovery_backup.h"
 #include <string.h>
 
 enum {
@@ -122,7 +122,7 @@ static void findings_add_wrong_port(
     if (node->slot_count > 0)
         finding->severity = FINDING_PROBLEM;
     finding_advise(finding, "%s", findings_announce_advice);
-    recovery_advise_backup_first(finding, model, index);
+    recovery_backup_advise_first(finding, model, index);
 }
 
 /* Clients are redirected to that address, too. It differs from the one at which we reached the
@@ -147,7 +147,7 @@ static void findings_find_wrong_addresses(
         finding_advise(finding,
             "set cluster-announce-ip and cluster-announce-bus-port on this node to an address that "
             "the other nodes can reach, or open its bus port in the firewall");
-        recovery_advise_backup_first(finding, model, i);
+        recovery_backup_advise_first(finding, model, i);
     }
 }
 

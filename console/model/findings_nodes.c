@@ -8,6 +8,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/permission.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,14 +71,7 @@ static bool findings_advise_on_target(struct finding *finding, const struct mode
         text_print(command, sizeof command, "%s failover %s --takeover",
             finding_command(model, model->nodes[recovery.replica]).text,
             finding_node_name(model, recovery.replica).text);
-    size_t len = 0;
-    if (!recovery.takes_over && recovery.disk != RECOVERY_DISK_EMPTY)
-        len = text_print(finding->advice, sizeof finding->advice,
-            "first copy its files: if it had slots that other nodes own now, it can delete all its "
-            "keys when it starts. %s. Once you have the copies, ",
-            findings_restore_advice);
-    recovery_advise(
-        model, index, &recovery, command, finding->advice + len, sizeof finding->advice - len);
+    recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
     return true;
 }
 
@@ -197,7 +191,7 @@ static void findings_find_hidden(
             node->misplaced ? findings_announce_advice
                             : "clients on this network can't use it either: check the firewall "
                               "and the address that it announces (cluster-announce-ip)");
-        recovery_advise_backup_first(finding, model, i);
+        recovery_backup_advise_first(finding, model, i);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
@@ -162,7 +163,7 @@ static void findings_find_no_link(
                 findings, row, model, i, "%s", finding_describe_unreadable(model, i).text);
             finding_advise(finding, "%s", findings_format_advice);
             if (recovery_risks_sync(model, i))
-                recovery_advise_backup_first(finding, model, primary);
+                recovery_backup_advise_first(finding, model, primary);
             continue;
         }
         if (node->syncs && primary != MODEL_NOBODY &&
@@ -207,7 +208,7 @@ static void findings_find_no_link(
                 format_count(&its, model->nodes[primary]->figures.keys), advice);
         } else if (recovery_risks_sync(model, i)) {
             finding_advise(finding, "%s", advice);
-            recovery_advise_backup_first(finding, model, primary);
+            recovery_backup_advise_first(finding, model, primary);
         } else if (login) {
             finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
         } else if (!node->syncs) {

@@ -2,7 +2,7 @@
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
-#include "console/model/recovery_text.h"
+#include "console/model/recovery_backup.h"
 #include <string.h>
 
 /* Adds a finding if two nodes of the cluster have different values, and returns it, or NULL. get
@@ -64,7 +64,7 @@ static void findings_find_other_settings(
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
         if (setting_is_secret(s) || s == SETTING_DATABASES)
-            recovery_advise_backup_first(finding, model, MODEL_NOBODY);
+            recovery_backup_advise_first(finding, model, MODEL_NOBODY);
     }
 }
 
@@ -88,7 +88,7 @@ static bool findings_find_older_replicas(
         finding->severity = FINDING_WARNING;
         finding->clients = "a failover to this replica could then lose the keys of its shard";
         finding_advise(finding, "upgrade it to the server that its primary runs, or replace it");
-        recovery_advise_backup_first(finding, model, primary);
+        recovery_backup_advise_first(finding, model, primary);
         return true;
     }
     return false;
@@ -105,7 +105,7 @@ static void findings_find_other_versions(
         return;
     finding_advise(finding, "run the same program and version on all nodes; slotctl rolling "
                             "restarts them one at a time");
-    recovery_advise_backup_first(finding, model, MODEL_NOBODY);
+    recovery_backup_advise_first(finding, model, MODEL_NOBODY);
 }
 
 static void findings_find_missing_libraries(

@@ -640,9 +640,7 @@ static bool guard_check_take_over(
     /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
     if (recovery.lost_has_more && !request->accepts_loss &&
         model_node_is_lost(model->nodes[primary]))
-        return error_set(error,
-            "%s. Start that replica first, or accept the loss: slotctl failover %s --%s "
-            "--accept-loss",
+        return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.has_votes ? "force" : "takeover");
     struct error first;

@@ -67,11 +67,7 @@ bool majority_advise(
     unsigned other = risk->primaries[0] == primary;
     if (other >= risk->count)
         return false;
-    struct recovery recovery = { .replica = risk->replicas[other],
-        .lost_replica = MODEL_NOBODY,
-        .rival = MODEL_NOBODY,
-        .former_replica = MODEL_NOBODY,
-        .copy = RECOVERY_OLD_COPY };
+    struct recovery recovery = { .replica = risk->replicas[other], .copy = RECOVERY_OLD_COPY };
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
     struct error reason;
     error_set(&reason,

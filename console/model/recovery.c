@@ -328,23 +328,6 @@ bool recovery_has_orphaned_keys(const struct model *model, int replica)
     return true;
 }
 
-/* Without the lost primary's replication ID, any orphaned keys may be its own. */
-static int recovery_find_former_replica(const struct model *model, const struct model_node *lost)
-{
-    struct model_last_seen known = recovery_last_known(lost);
-    bool is_known = known.replid[0] != '\0';
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (node->shard != lost->shard &&
-            (recovery_has_orphaned_keys(model, i)
-                    ? !is_known || recovery_has_followed(lost, node)
-                    : is_known && finding_has_figures(node) &&
-                          strcmp(node->figures.copy_replid, known.replid) == 0))
-            return i;
-    }
-    return MODEL_NOBODY;
-}
-
 bool recovery_may_have_more(const struct model *model, int replica)
 {
     if (model_has_other_data(model, model->nodes[replica]))
@@ -476,23 +459,56 @@ bool recovery_syncs_every_write(const struct model_node *node)
     return strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
 }
 
+static void recovery_add_other(
+    struct recovery *recovery, int node, enum recovery_place place, bool has_moved)
+{
+    if (recovery->other_count < RECOVERY_OTHERS_MAX)
+        recovery->others[recovery->other_count++] =
+            (struct recovery_holder){ node, place, has_moved };
+}
+
+/* Without the lost primary's replication ID, any orphaned keys may be its own. */
+static void recovery_add_former_replicas(
+    struct recovery *recovery, const struct model *model, const struct model_node *lost)
+{
+    struct model_last_seen known = recovery_last_known(lost);
+    bool is_known = known.replid[0] != '\0';
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->shard == lost->shard || !finding_has_figures(node))
+            continue;
+        if (recovery_has_orphaned_keys(model, i) &&
+            (!is_known || recovery_has_followed(lost, node)))
+            recovery_add_other(recovery, i, RECOVERY_IN_MEMORY, true);
+        else if (is_known && strcmp(node->figures.copy_replid, known.replid) == 0)
+            recovery_add_other(recovery, i, RECOVERY_SET_ASIDE, true);
+    }
+}
+
+int recovery_find_unread_replica(const struct model *model, const struct recovery *recovery)
+{
+    for (unsigned h = 0; h < recovery->other_count; h++)
+        if (recovery->others[h].place == RECOVERY_IN_MEMORY &&
+            model->nodes[recovery->others[h].node]->figures_at == 0)
+            return recovery->others[h].node;
+    return MODEL_NOBODY;
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
-    int replicas[MODEL_REPLICAS_MAX];
-    unsigned count = node->shard >= 0 ? model_shard_replicas(model, node->shard, replicas) : 0;
-    struct recovery recovery = { .replica = replica != MODEL_NOBODY ? replica
-                                                                    : recovery_best_replica(model,
-                                                                          primary, replicas, count),
+    int replicas[MODEL_REPLICAS_MAX], lost[MODEL_REPLICAS_MAX];
+    unsigned count = node->shard >= 0 ? model_shard_replicas(model, node->shard, replicas) : 0,
+             lost_count = recovery_list_lost(model, primary, lost);
+    if (replica == MODEL_NOBODY)
+        replica = recovery_best_replica(model, primary, replicas, count);
+    struct recovery recovery = { .replica = replica,
         .lost_replica = MODEL_NOBODY,
-        .rival = MODEL_NOBODY,
         .has_ended = node->contact == MODEL_PORT_CLOSED &&
                      !takeover_is_heard(model, node, model->merged_wall),
         .has_votes = takeover_can_be_elected(model, node) };
-    int lost[MODEL_REPLICAS_MAX];
     int64_t most = -1;
-    for (unsigned r = 0, lost_count = recovery_list_lost(model, primary, lost); r < lost_count;
-         r++) {
+    for (unsigned r = 0; r < lost_count; r++) {
         int64_t offset = recovery_last_known(model->nodes[lost[r]]).offset;
         if (offset > most) {
             recovery.lost_replica = lost[r];
@@ -522,19 +538,21 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.copy = RECOVERY_OLD_COPY;
     for (unsigned r = 0; r < count && recovery.copy != RECOVERY_NO_COPY; r++)
         if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
-            recovery.rival = replicas[r];
-    if (recovery.rival != MODEL_NOBODY && model->nodes[recovery.rival]->figures_at == 0)
+            recovery_add_other(&recovery, replicas[r], RECOVERY_IN_MEMORY, false);
+    if (recovery_find_unread_replica(model, &recovery) != MODEL_NOBODY)
         recovery.copy = RECOVERY_OLD_COPY;
+    if (recovery.copy != RECOVERY_FULL_COPY) {
+        recovery_add_former_replicas(&recovery, model, node);
+        for (unsigned r = 0; r < lost_count; r++)
+            recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
+    }
     recovery.disk = recovery_disk_beside(node, recovery.copy);
-    recovery.former_replica = recovery.copy != RECOVERY_FULL_COPY
-                                  ? recovery_find_former_replica(model, node)
-                                  : MODEL_NOBODY;
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
     recovery.is_harmless =
-        recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
+        recovery.takes_over && recovery.has_ended && recovery.other_count == 0 &&
+        !recovery.evicts && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         recovery.disk == RECOVERY_DISK_EMPTY;
     recovery.needs_consent =

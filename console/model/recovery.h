@@ -24,6 +24,23 @@ enum recovery_disk {
     RECOVERY_DISK_FULL,    /* its append-only file, whose end a power failure may have cut off */
 };
 
+/* Where a node has its copy of a shard's keys. */
+enum recovery_place {
+    RECOVERY_IN_MEMORY, /* it answers */
+    RECOVERY_ON_DISK,   /* it doesn't answer; but see recovery_may_be_running() */
+    RECOVERY_SET_ASIDE, /* in the file that slotd has saved before a full synchronization */
+    RECOVERY_PLACES
+};
+
+/* A node that may have keys of a shard. */
+struct recovery_holder {
+    int node;
+    enum recovery_place place;
+    bool has_moved; /* it is a replica in another shard now */
+};
+
+enum { RECOVERY_OTHERS_MAX = MODEL_REPLICAS_MAX };
+
 /* The count has failed. It is more than any number that the user may have accepted. */
 #define RECOVERY_STRAYS_UNKNOWN INT64_MAX
 
@@ -33,11 +50,10 @@ struct recovery {
     int lost_replica;
     /* It may have keys that `replica` lacks: `replica` has no full copy. */
     bool lost_has_more;
-    /* Another replica that answers, and may have keys that `replica` lacks; or MODEL_NOBODY. */
-    int rival;
-    /* A node that has moved to another shard, and may have more of the keys than `replica`, in
-     * memory or in a file; or MODEL_NOBODY. */
-    int former_replica;
+    /* All nodes besides the primary that may have keys that `replica` lacks: replicas that answer,
+     * and unless it has a full copy, recovery_list_lost() and replicas that have left the shard. */
+    struct recovery_holder others[RECOVERY_OTHERS_MAX];
+    unsigned other_count;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
     /* The primary may since have saved all that such a replica has, and more: it isn't
@@ -60,6 +76,8 @@ struct recovery {
 
 /* replica: the one to take over, or MODEL_NOBODY for the best one. */
 struct recovery recovery_find(const struct model *model, int primary, int replica);
+/* One of the recovery's other nodes that answers, but not to INFO; or MODEL_NOBODY. */
+int recovery_find_unread_replica(const struct model *model, const struct recovery *recovery);
 /* A replica of Redis or Valkey takes over only the slots that it knows as its primary's. The others
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */

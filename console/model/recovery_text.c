@@ -1,9 +1,9 @@
 #include "console/model/recovery_text.h"
 
-#include "common/buffer.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include <string.h>
@@ -113,10 +113,11 @@ struct finding_text recovery_describe_copy(
     if (model_node_has_skipped_writes(replica))
         len += text_print(text.text + len, sizeof text.text - len,
             " (it has rejected a replicated command, so some values may be outdated)");
-    if (recovery->rival != MODEL_NOBODY && model->nodes[recovery->rival]->figures_at == 0)
+    int unread = recovery_find_unread_replica(model, recovery);
+    if (unread != MODEL_NOBODY)
         len += text_print(text.text + len, sizeof text.text - len,
             ", but replica %s may have more: first find out why slotctl can't read its INFO",
-            finding_node_name(model, recovery->rival).text);
+            finding_node_name(model, unread).text);
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,
             ", and its %s may be unable to read data from %s", replica->figures.version,
@@ -124,17 +125,21 @@ struct finding_text recovery_describe_copy(
     return text;
 }
 
-/* " (replica 7004 may have more ...)", with what it had if that is known. */
-static void recovery_describe_lost_replica(
-    const struct model *model, int replica, char *text, size_t size)
+/* "7004 or 7005". */
+static struct finding_text recovery_name_nodes(
+    const struct model *model, const int *nodes, unsigned count)
 {
-    int64_t keys = recovery_last_known(model->nodes[replica]).keys;
-    struct format count;
-    text_print(text, size, " (replica %s may have more%s%s: %s)",
-        finding_node_name(model, replica).text, keys > 0 ? ", and last had " : "",
-        keys > 0 ? format_keys(&count, keys) : "",
-        model->nodes[replica]->contact == MODEL_NO_ANSWER ? "it is still running, so don't kill it"
-                                                          : "copy its files before you start it");
+    enum { NAMED_MAX = 3 };
+    struct finding_text text = { "" };
+    size_t len = 0;
+    for (unsigned i = 0; i < count && i <= NAMED_MAX; i++)
+        len += text_print(text.text + len, sizeof text.text - len, "%s%s",
+            i == 0                           ? ""
+            : i + 1 < count && i < NAMED_MAX ? ", "
+                                             : " or ",
+            i == NAMED_MAX && i + 1 < count ? "another node of the shard"
+                                            : finding_node_name(model, nodes[i]).text);
+    return text;
 }
 
 struct finding_text recovery_describe_loss(
@@ -161,16 +166,19 @@ struct finding_text recovery_describe_loss(
         len += text_print(text.text + len, sizeof text.text - len, "; %s",
             json == REPLICA_JSON_LACKS ? "any JSON documents may be lost too"
                                        : "JSON documents may be lost or differ");
-    if (recovery->former_replica != MODEL_NOBODY)
-        len += text_print(text.text + len, sizeof text.text - len,
-            " (%s may still have them: see slotctl check first)",
-            finding_node_name(model, recovery->former_replica).text);
-    if (recovery->lost_has_more)
-        recovery_describe_lost_replica(
-            model, recovery->lost_replica, text.text + len, sizeof text.text - len);
-    else if (recovery->rival != MODEL_NOBODY && model->nodes[recovery->rival]->figures_at != 0)
-        text_print(text.text + len, sizeof text.text - len, " (replica %s may have other keys)",
-            finding_node_name(model, recovery->rival).text);
+    int others[RECOVERY_OTHERS_MAX];
+    for (unsigned h = 0; h < recovery->other_count; h++)
+        others[h] = recovery->others[h].node;
+    int64_t last = recovery->other_count == 1 && recovery->others[0].place != RECOVERY_SET_ASIDE
+                       ? recovery_last_known(model->nodes[others[0]]).keys
+                       : 0;
+    struct format keys;
+    if (recovery->other_count > 0)
+        text_print(text.text + len, sizeof text.text - len,
+            " (%s%s%s%s may have other keys: see slotctl check first)",
+            recovery_name_nodes(model, others, recovery->other_count).text,
+            last > 0 ? ", last seen with " : "", last > 0 ? format_keys(&keys, last) : "",
+            last > 0 ? "," : "");
     return text;
 }
 
@@ -340,49 +348,13 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         why != NULL ? why : "", finding_stuck_reasons);
 }
 
-/* "7004 or 7005": the replicas that don't answer and may have data on their disks, except one.
- * Which has the newest can't be known: files may be older than the offsets that were last seen. */
-static struct finding_text recovery_name_lost_replicas(
-    const struct model *model, int primary, int except, const char *separator)
-{
-    struct finding_text text = { "" };
-    int lost[MODEL_REPLICAS_MAX];
-    unsigned count = recovery_list_lost(model, primary, lost);
-    size_t len = 0;
-    for (unsigned r = 0; r < count; r++)
-        if (lost[r] != except)
-            len += text_print(text.text + len, sizeof text.text - len, "%s%s",
-                len > 0 ? separator : "", finding_node_name(model, lost[r]).text);
-    return text;
-}
-
-struct finding_text recovery_advise_on_former_replica(const struct model *model, int replica)
-{
-    const struct model_figures *figures = &model->nodes[replica]->figures;
-    struct finding_text text;
-    struct format keys;
-    if (recovery_has_orphaned_keys(model, replica))
-        text_print(text.text, sizeof text.text,
-            "first run SAVE on replica %s, and copy its RDB file for slotctl restore FILE "
-            "--missing: it has %s that may be from this shard, and its next synchronization will "
-            "delete them. Then ",
-            finding_node_name(model, replica).text, format_keys(&keys, figures->keys));
-    else
-        text_print(text.text, sizeof text.text,
-            "its former replica %s has saved %s of this shard as %.100s: keep that file for "
-            "slotctl restore FILE --missing. Then ",
-            finding_node_name(model, replica).text, format_keys(&keys, figures->copy_keys),
-            figures->copy_file);
-    return text;
-}
-
 /* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
 static struct finding_text recovery_describe_leftovers(
     const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text = { "" };
-    if (recovery->former_replica != MODEL_NOBODY)
-        return (struct finding_text){ ", except perhaps for that replica" };
+    if (recovery->other_count > 0)
+        return (struct finding_text){ ", except perhaps for these copies" };
     for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++)
         if (i != primary &&
             slot_set_overlaps(&model->nodes[i]->leftovers, &model->nodes[primary]->slots))
@@ -397,11 +369,10 @@ static struct finding_text recovery_describe_leftovers(
 static void recovery_advise_start(const struct model *model, int primary,
     const struct recovery *recovery, char *text, size_t size)
 {
+    int lost[MODEL_REPLICAS_MAX];
     struct finding_text name = finding_node_name(model, primary),
-                        replicas =
-                            recovery_name_lost_replicas(model, primary, MODEL_NOBODY, " or "),
-                        others = recovery_name_lost_replicas(
-                            model, primary, recovery->lost_replica, " and "),
+                        replicas = recovery_name_nodes(
+                            model, lost, recovery_list_lost(model, primary, lost)),
                         start = recovery_describe_start(model, primary), copy = { "" };
     if (recovery->replica != MODEL_NOBODY)
         text_print(copy.text, sizeof copy.text, " (%s)",
@@ -418,10 +389,8 @@ static void recovery_advise_start(const struct model *model, int primary,
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
-            "come back empty (if it has an RDB file anyway, copy that first)%s%s%s",
-            recovery_describe_start(model, recovery->lost_replica).text, name.text,
-            others.text[0] != '\0' ? ". Before you start " : "", others.text,
-            others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
+            "come back empty",
+            recovery_describe_start(model, recovery->lost_replica).text, name.text);
     else if (recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
             "find out whether %s or %s has the newest data on disk; slotctl can't tell. Start that "
@@ -459,69 +428,37 @@ static struct finding_text recovery_reason(
     return text;
 }
 
-/* What to do before the primary is started from its append-only file, which replaces the keys of
- * the replica. Empty if that file has all writes. */
-static struct finding_text recovery_advise_backup(
-    const struct model *model, int primary, int replica)
-{
-    struct finding_text text = { "" };
-    if (!recovery_syncs_every_write(model->nodes[primary]))
-        text_print(text.text, sizeof text.text,
-            "run SAVE on %s and copy its RDB file (for slotctl restore --missing, if a crash of "
-            "the host has lost writes), and ",
-            finding_node_name(model, replica).text);
-    return text;
-}
-
-/* The replica has data. The primary may have saved writes that no replica has received, above all
- * if it was shut down cleanly. */
+/* The replica has data, and the primary may come back with less. */
 static void recovery_advise_takeover(const struct model *model, int primary,
     const struct recovery *recovery, const char *command, char *text, size_t size)
 {
-    char aof[2 * sizeof(struct finding_text)] = "";
     struct finding_text name = finding_node_name(model, primary),
-                        replica = finding_node_name(model, recovery->replica),
-                        copy = recovery_describe_copy(model, primary, recovery), file = { "" },
-                        newer = { "" }, rival = { "" }, unreachable = { "" };
+                        replica = finding_node_name(model, recovery->replica);
     struct format age;
-    if (!recovery->has_ended)
-        text_print(unreachable.text, sizeof unreachable.text,
-            "make sure that %s isn't running, which slotctl can't verify from here. Then ",
-            name.text);
+    size_t len = 0;
     /* With a full copy, the takeover is safe whether or not the file is complete. */
     if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
         (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
             recovery->copy != RECOVERY_FULL_COPY))
-        text_print(aof, sizeof aof,
+        len += text_print(text + len, size - len,
             "if %s was writing an append-only file when it stopped (its log must show no write "
             "errors; if that file was enabled with CONFIG SET, it must also show a finished "
-            "rewrite), %sstart %s again with appendonly "
-            "yes; otherwise ",
-            name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
+            "rewrite), start %s again with appendonly yes. Otherwise, ",
+            name.text, name.text);
     if (recovery->file_may_be_newer)
-        text_print(newer.text, sizeof newer.text,
-            "if %s wrote its RDB file in the last %s, and wasn't restarted in that time, the file "
-            "is "
-            "newer than the data of %s: back up the replica's keys, and start %s again; otherwise ",
+        len += text_print(text + len, size - len,
+            "if %s wrote its RDB file in the last %s, and wasn't restarted in that time, start it "
+            "again: that file is newer than the data of %s. Otherwise, ",
             name.text,
             format_duration(&age, model->nodes[recovery->replica]->figures.link_down_for * 1000),
-            replica.text, name.text);
-    if (recovery->disk != RECOVERY_DISK_EMPTY)
-        text_print(file.text, sizeof file.text,
-            "copy the RDB file of %s%s (slotctl restore FILE --missing can later restore keys that "
-            "%s lacks%s), and ",
-            name.text, recovery_saves_nothing(model->nodes[primary]) ? ", if it has one" : "",
-            replica.text,
-            recovery->copy == RECOVERY_OLD_COPY && !recovery->file_may_be_newer
-                ? "; use --replace if the file has newer values"
-                : "");
-    if (recovery->rival != MODEL_NOBODY)
-        text_print(rival.text, sizeof rival.text,
-            "run SAVE on %s and copy its RDB file (it may have other keys), and ",
-            finding_node_name(model, recovery->rival).text);
-    text_print(text, size,
-        "%s%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s", unreachable.text,
-        aof, newer.text, file.text, rival.text, replica.text, name.text, copy.text, name.text,
+            replica.text);
+    if (!recovery->has_ended)
+        len += text_print(text + len, size - len,
+            "make sure that %s isn't running, which slotctl can't verify from here, and ",
+            name.text);
+    text_print(text + len, size - len,
+        "let %s take over before you start %s again: %s, and %s %s: %s", replica.text, name.text,
+        recovery_describe_copy(model, primary, recovery).text, name.text,
         recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
@@ -529,109 +466,73 @@ static void recovery_advise_takeover(const struct model *model, int primary,
 void recovery_advise_on_stuck(struct finding *finding, const struct model *model, int primary,
     int stuck, const struct recovery *recovery)
 {
-    struct finding_text aof = { "" }, copy = { "" }, name = finding_node_name(model, primary),
-                        others = recovery_name_lost_replicas(model, primary, stuck, " and ");
-    bool has_files = recovery->disk != RECOVERY_DISK_EMPTY, has_others = others.text[0] != '\0';
+    struct finding_text aof = { "" };
+    struct recovery_backup backup = { "" };
+    if (stuck != primary)
+        backup = recovery_backup_describe_all(model, primary, recovery);
     if (stuck != primary && recovery->disk == RECOVERY_DISK_UNKNOWN)
         text_print(aof.text, sizeof aof.text,
             "if %s was writing a complete append-only file, start it again with appendonly yes. "
-            "Otherwise ",
-            name.text);
-    if (stuck != primary && (has_files || has_others))
-        text_print(copy.text, sizeof copy.text,
-            "copy the files of %s%s%s, which may have newer data for slotctl restore, and then ",
-            has_files ? name.text : "", has_files && has_others ? " and " : "", others.text);
-    struct finding_text save = { "" };
-    if (stuck != primary && recovery->copy != RECOVERY_NO_COPY)
-        text_print(save.text, sizeof save.text,
-            "first run SAVE on %s%s%s and copy the RDB file, which may have newer data (%s). "
-            "Then, ",
-            finding_node_name(model, recovery->replica).text,
-            recovery->rival != MODEL_NOBODY ? " and " : "",
-            recovery->rival != MODEL_NOBODY ? finding_node_name(model, recovery->rival).text : "",
-            recovery_describe_copy(model, primary, recovery).text);
+            "Otherwise, ",
+            finding_node_name(model, primary).text);
     finding_advise(finding,
         "%s%s%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
         "memory",
-        save.text, aof.text, copy.text, finding_node_name(model, stuck).text,
-        finding_stuck_reasons);
+        backup.text, backup.text[0] != '\0' ? ". Then " : "", aof.text,
+        finding_node_name(model, stuck).text, finding_stuck_reasons);
 }
 
 /* Restarting such a node would destroy what it has. Empty: there is none. */
 static struct finding_text recovery_advise_on_unreachable(
     const struct model *model, int primary, const struct recovery *recovery)
 {
-    struct finding_text text = { "" }, names = { "" };
-    int nodes[MODEL_REPLICAS_MAX + 1];
-    unsigned count = recovery_list_lost(model, primary, nodes);
-    size_t len = 0;
-    if (recovery->disk != RECOVERY_DISK_FULL)
+    struct finding_text text = { "" };
+    int nodes[RECOVERY_OTHERS_MAX + 1];
+    unsigned count = 0;
+    if (recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL &&
+        recovery_may_be_running(model->nodes[primary]))
         nodes[count++] = primary;
-    for (unsigned i = 0; i < count; i++)
-        if (recovery_may_be_running(model->nodes[nodes[i]]))
-            len += text_print(names.text + len, sizeof names.text - len, "%s%s",
-                len > 0 ? " or " : "", finding_node_name(model, nodes[i]).text);
-    if (len > 0)
+    for (unsigned h = 0; h < recovery->other_count; h++)
+        if (recovery->others[h].place == RECOVERY_ON_DISK &&
+            recovery_may_be_running(model->nodes[recovery->others[h].node]))
+            nodes[count++] = recovery->others[h].node;
+    if (count > 0)
         text_print(text.text, sizeof text.text,
             "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. "
             "To recover, ",
-            names.text);
+            recovery_name_nodes(model, nodes, count).text);
     return text;
 }
 
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
-    size_t len = 0;
-    if (recovery->former_replica != MODEL_NOBODY)
-        len = text_print(text, size, "%s",
-            recovery_advise_on_former_replica(model, recovery->former_replica).text);
-    if (recovery->copy != RECOVERY_FULL_COPY)
-        len += text_print(text + len, size - len, "%s",
-            recovery_advise_on_unreachable(model, primary, recovery).text);
+    struct recovery_backup backup = recovery_backup_describe_all(model, primary, recovery);
+    size_t len =
+        text_print(text, size, "%s", recovery_advise_on_unreachable(model, primary, recovery).text);
     if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
             capacity_describe_eviction(model, recovery->replica).text);
+    if (backup.text[0] != '\0')
+        len += text_print(text + len, size - len, "%s. Then ", backup.text);
     if (recovery->strays > 0)
         len += text_print(
             text + len, size - len, "%s. Then ", recovery_describe_strays(model, recovery).text);
     text += len;
     size -= len;
-    if (recovery->replica == MODEL_NOBODY || recovery->copy == RECOVERY_NO_COPY)
+    if (recovery->copy == RECOVERY_NO_COPY)
         recovery_advise_start(model, primary, recovery, text, size);
     else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
-            "first %s%s: this replica may have more keys than %s. Then run slotctl check again",
-            model->nodes[primary]->address.port == 0 ? "copy the replica's files, and " : "",
+            "%s: this replica may have more keys than %s. After that, run slotctl check again",
             recovery_describe_start(model, recovery->lost_replica).text,
             finding_node_name(model, recovery->replica).text);
     else if (recovery->takes_over)
         recovery_advise_takeover(model, primary, recovery, command, text, size);
     else
         text_print(text, size,
-            "%s%s. If that is impossible, let its replica take over, which may lack the last "
-            "writes (%s): %s",
-            recovery_advise_backup(model, primary, recovery->replica).text,
+            "%s. If that is impossible, let its replica take over, which may lack the last writes "
+            "(%s): %s",
             recovery_describe_start(model, primary).text,
             recovery_describe_copy(model, primary, recovery).text, command);
-}
-
-void recovery_advise_backup_first(struct finding *finding, const struct model *model, int primary)
-{
-    struct buffer names = { 0 };
-    for (int i = 0; i < (int)model->node_count; i++)
-        if ((primary == MODEL_NOBODY ||
-                node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id)) &&
-            recovery_risks_sync(model, i))
-            buffer_printf(
-                &names, "%s%s", names.len > 0 ? " and " : "", finding_node_name(model, i).text);
-    if (names.len > 0 && finding->advice[0] != '\0') {
-        char then[sizeof finding->advice];
-        memcpy(then, finding->advice, sizeof then);
-        finding_advise(finding,
-            "first run SAVE on %.*s and copy the RDB file (for slotctl restore FILE --missing): a "
-            "replica that reconnects deletes any writes that its primary lacks. Then %s",
-            (int)names.len, names.data, then);
-    }
-    buffer_free(&names);
 }

@@ -38,14 +38,8 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     const char *command, char *text, size_t size);
 /* Sets the advice for a node without slots that accepts connections, but doesn't answer. */
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index);
-/* For advice that may reconnect replicas of this primary, or of any if it is MODEL_NOBODY: puts a
- * backup of those with recovery_risks_sync() before it. */
-void recovery_advise_backup_first(struct finding *finding, const struct model *model, int primary);
 /* For a lost primary whose shard depends on a node that hangs, which may be that primary. */
 void recovery_advise_on_stuck(struct finding *finding, const struct model *model, int primary,
     int stuck, const struct recovery *recovery);
-/* How to secure the keys of a recovery's former_replica, or of a replica with orphaned keys. Ends
- * with "Then ". */
-struct finding_text recovery_advise_on_former_replica(const struct model *model, int replica);
 
 #endif

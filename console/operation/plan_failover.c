@@ -6,6 +6,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/majority.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
@@ -178,6 +179,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
+        if (recovery.other_count > 0)
+            plan_note(plan, "first %s",
+                recovery_backup_describe(model, recovery.others, recovery.other_count).text);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
         plan_note(plan, "%s%s", recovery_describe_loss(model, primary, &recovery).text,

@@ -5,6 +5,7 @@
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/plan_build.h"
@@ -83,9 +84,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
         if (i == lost) {
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
             int shard = model->nodes[i]->shard;
-            bool is_alone = recovery.replica == MODEL_NOBODY &&
-                            recovery.lost_replica == MODEL_NOBODY &&
-                            recovery.former_replica == MODEL_NOBODY &&
+            bool is_alone = recovery.replica == MODEL_NOBODY && recovery.other_count == 0 &&
                             (shard < 0 || model->shards[shard].primary == i);
             text_print(why, sizeof why,
                 "%s may have the keys of these slots, and will delete them if another node owns "
@@ -272,12 +271,19 @@ static bool plan_repair_choose_owners(const struct repair *repair, const struct 
     return plan_repair_share_out(model, &others, shares);
 }
 
-/* Whether the node is down, and isn't just a replica of a primary that answers. */
-static bool plan_repair_may_hold_keys(const struct model *model, const struct model_node *node)
+/* Whether the node is down, and isn't just a replica of a primary that answers. If the slots have
+ * an owner and none is open, the nodes of other shards with slots have none of their keys. */
+static bool plan_repair_may_hold_keys(const struct repair *repair, int index)
 {
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    return model_node_is_lost(node) &&
-           (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]));
+    const struct model *model = repair->model;
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : index,
+        owner = model_find_id(model, &repair->finding->node);
+    if (!model_node_is_lost(node) || primary == MODEL_NOBODY)
+        return model_node_is_lost(node);
+    return model_node_is_lost(model->nodes[primary]) &&
+           (owner == MODEL_NOBODY || primary == owner || model->open > 0 ||
+               model->nodes[primary]->slot_count == 0);
 }
 
 /* The user accepts that the keys are lost. A node that is down may still have them on its disk. */
@@ -285,12 +291,20 @@ static void plan_repair_note_loss(const struct repair *repair)
 {
     const struct model *model = repair->model;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (plan_repair_may_hold_keys(model, model->nodes[i]))
+        if (plan_repair_may_hold_keys(repair, i))
             plan_note(repair->plan,
                 "%s may have keys in these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "
                 "an append-only file, start a server with it and use slotctl import",
                 finding_node_name(model, i).text);
+    int owner = model_find_id(model, &repair->finding->node);
+    if (owner == MODEL_NOBODY || !model_node_is_lost(model->nodes[owner]))
+        return;
+    struct recovery recovery = recovery_find(model, owner, MODEL_NOBODY);
+    for (unsigned h = 0; h < recovery.other_count; h++)
+        if (recovery.others[h].has_moved)
+            plan_note(repair->plan, "first %s",
+                recovery_backup_describe(model, &recovery.others[h], 1).text);
 }
 
 static void plan_repair_add_claim(

@@ -98,20 +98,37 @@ static void lose(
     findings_update(model, model->merged_at, model->merged_wall);
 }
 
+/* The part of the advice that follows the backups. */
+static const char *way_of(const char *advice)
+{
+    const char *backup = strstr(advice, "can later add missing keys");
+    return backup != NULL ? strstr(backup, ". Then ") + strlen(". Then ") : advice;
+}
+
+static bool is_backed_up(const char *advice, int port)
+{
+    const char *start = strstr(advice, "To recover, "),
+               *name = strstr(start != NULL ? start : advice, scratch_printf(" %d", port));
+    return name != NULL && name < way_of(advice);
+}
+
+/* The primary's RDB file is never newer than the data of its replica. */
+static bool starts_primary(const char *way, bool has_aof)
+{
+    return strstr(way, "start 7001 again") == way ||
+           (has_aof && strstr(way, "if 7001 was writing an append-only file") == way);
+}
+
 /* Returns how many keys remain if an operator follows the advice. The append-only file was enabled
  * with CONFIG SET. */
 static int follow(const char *advice, const struct disk *disk, const struct copy *copy)
 {
     bool has_aof = strcmp(disk->appendonly, "yes") == 0;
-    if (strncmp(advice, "start 7001 again", 16) == 0 ||
-        strncmp(advice, "run SAVE on 7005", 16) == 0 ||
-        (has_aof &&
-            strstr(advice, "if 7001 was writing an append-only file when it stopped") != NULL))
-        return !has_aof || strstr(advice, "with appendonly yes") != NULL ? disk->keys : 0;
-    cr_assert_not_null(strstr(advice, "let 7005 take over"), "%s", advice);
-    return strstr(advice, "copy the RDB file of 7001") != NULL && disk->keys > copy->keys
-               ? disk->keys
-               : copy->keys;
+    const char *way = way_of(advice);
+    if (starts_primary(way, has_aof))
+        return !has_aof || strstr(way, "with appendonly yes") != NULL ? disk->keys : 0;
+    cr_assert_not_null(strstr(way, "let 7005 take over"), "%s", advice);
+    return is_backed_up(advice, 7001) && disk->keys > copy->keys ? disk->keys : copy->keys;
 }
 
 static void expect_no_loss(const struct disk *disk, const struct copy *copy)
@@ -151,6 +168,80 @@ Test(console_recovery, no_way_loses_what_a_node_still_has)
     }
 }
 
+/* Sets of keys, as bits. */
+enum { EARLY = 1, LATER = 2, LAST = 4, DIVERGED = 8, UNSENT = 16 };
+
+static const struct replica_state {
+    const char *replid;
+    int keys, offset, down_for;
+    unsigned has;
+    enum model_contact contact;
+    bool has_moved;
+} replica_states[] = {
+    { "own", ALL, 100, 20, EARLY | LATER | LAST, MODEL_ANSWERED, false },
+    { "own", OLD, 30, 900, EARLY, MODEL_ANSWERED, false },
+    { "older", OLD, 30, -1, EARLY | DIVERGED, MODEL_ANSWERED, false },
+    { "none", 0, 0, -1, 0, MODEL_ANSWERED, false },
+    { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_PORT_CLOSED, false },
+    { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_NO_CONNECTION, false },
+    { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_NO_ANSWER, false },
+    { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_ANSWERED, true },
+};
+
+/* Loses 7001, and puts 7004 and 7005 into these states. */
+static const char *advice_for_shard(const struct disk *disk, const struct replica_state *states[2])
+{
+    teardown();
+    setup();
+    say(7001, "master_replid:own\r\nmaster_repl_offset:100\r\ndb0:keys=5461,expires=0\r\n");
+    set_saving(7001, disk->save, disk->appendonly);
+    for (int r = 0; r < 2; r++) {
+        say(7004 + r,
+            scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:%s\r\n"
+                           "master_link_down_since_seconds:%d\r\nslave_repl_offset:%d\r\n"
+                           "db0:keys=%d,expires=0\r\n",
+                states[r]->replid, states[r]->down_for, states[r]->offset, states[r]->keys));
+        set_saving(7004 + r, "", "yes");
+        if (states[r]->contact != MODEL_ANSWERED)
+            fake_cluster_silence(model, 7004 + r);
+    }
+    fake_cluster_silence(model, 7001);
+    for (int r = 0; r < 2; r++) {
+        struct model_node *node = model->nodes[fake_cluster_find(model, 7004 + r)],
+                          *other = model->nodes[fake_cluster_find(model, 7002)];
+        node->contact = states[r]->contact;
+        node->no_failover = true;
+        node->primary = states[r]->has_moved ? other->id : node->primary;
+        node->shard = states[r]->has_moved ? other->shard : node->shard;
+    }
+    findings_update(model, model->merged_at, model->merged_wall);
+    return fake_cluster_finding(model, "slots-not-served")->advice;
+}
+
+/* The keys that remain of a replica: those of a backup, or of the node that takes over. */
+static unsigned count_kept(const char *advice, int port, const struct replica_state *state)
+{
+    bool takes_over = strstr(way_of(advice), scratch_printf("let %d take over", port)) != NULL;
+    return is_backed_up(advice, port) || takes_over ? state->has : 0;
+}
+
+Test(console_recovery, every_copy_in_a_shard_survives_or_is_backed_up)
+{
+    enum { STATES = sizeof replica_states / sizeof *replica_states, DISKS = 3 };
+    for (int i = 0; i < DISKS * STATES * STATES; i++) {
+        const struct disk *disk = &disks[i % DISKS];
+        const struct replica_state *states[] = { &replica_states[i / DISKS % STATES],
+            &replica_states[i / DISKS / STATES] };
+        const char *advice = advice_for_shard(disk, states);
+        bool has_aof = disk->keys == ALL;
+        unsigned saved = disk->keys > 0 ? EARLY | UNSENT : 0,
+                 kept = count_kept(advice, 7004, states[0]) | count_kept(advice, 7005, states[1]);
+        if (is_backed_up(advice, 7001) || starts_primary(way_of(advice), has_aof))
+            kept |= saved;
+        cr_expect_eq(kept, saved | states[0]->has | states[1]->has, "%d: %s", i, advice);
+    }
+}
+
 Test(console_recovery, the_advice_has_versions_and_the_age_of_the_rdb_file)
 {
     lose(servers[2], &disks[2], &copies[3], 1, true);
@@ -175,8 +266,8 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
 {
     lose(servers[1], &disks[1], &(struct copy){ .keys = ALL, .down_for = 900 }, 1, true);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect_eq(
-        strstr(advice, "if 7001 wrote its RDB file in the last 15 min"), advice, "%s", advice);
+    cr_expect_eq(strstr(advice, "if 7001 wrote its RDB file in the last 15 min"), way_of(advice),
+        "%s", advice);
     cr_expect_not_null(strstr(advice, "keys, but has been disconnected for 15 min"), "%s", advice);
     int primary = fake_cluster_find(model, 7001);
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
@@ -236,7 +327,8 @@ Test(console_recovery, a_replica_without_data_takes_over_only_if_the_loss_is_acc
     struct plan plan;
     struct error error;
     int replica = fake_cluster_find(model, 7005);
-    cr_expect_eq(strncmp(finding->advice, "start 7001 again", 16), 0, "%s", finding->advice);
+    cr_expect_eq(
+        strncmp(way_of(finding->advice), "start 7001 again", 16), 0, "%s", finding->advice);
     cr_expect_not(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error));
     cr_expect(strstr(error.text, "7005 has 0 of 5,461 keys") != NULL, "%s", error.text);
     cr_expect_not(plan_repair(model, finding, NULL, &plan, &error));
@@ -300,15 +392,15 @@ static void expect_recovery_advice(const char *part, bool expected)
 Test(console_recovery, a_former_replica_with_the_keys_is_named)
 {
     lose_after_a_move("master_replid:own", "master_replid:own");
-    expect_recovery_advice("run SAVE on replica 7005", true);
+    expect_recovery_advice("run SAVE on 7005", true);
     cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
     lose_after_a_move("role:master", "master_replid:own");
-    expect_recovery_advice("run SAVE on replica 7005", true);
+    expect_recovery_advice("run SAVE on 7005", true);
     lose_after_a_move("master_replid:own", "master_replid:other");
     expect_recovery_advice("7005", false);
     lose_after_a_move("master_replid:own",
         "master_replid:other\r\nlast_copy_replid:own\r\nlast_copy_file:saved.rdb");
-    expect_recovery_advice("as saved.rdb", true);
+    expect_recovery_advice("7005 (saved.rdb", true);
 }
 
 static void expect_guard(struct guard_request request, const char *refusal);
@@ -354,7 +446,7 @@ Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_not
     set_replica(OLD, "master_link_down_since_seconds:900");
     const char *advice = advice_after(MODEL_NO_ANSWER);
     cr_expect_not_null(strstr(advice, "check the process of 7004"), "%s", advice);
-    cr_expect_not_null(strstr(advice, "first run SAVE on 7005"), "%s", advice);
+    cr_expect_not_null(strstr(advice, "run SAVE on 7005"), "%s", advice);
     advice = advice_after(MODEL_NO_CONNECTION);
     cr_expect_not_null(strstr(advice, "don't kill 7004"), "%s", advice);
     set_saving(7001, "", "yes");
@@ -993,7 +1085,7 @@ Test(console_recovery, a_restarted_replica_is_preferred_to_an_outdated_one)
         const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
         cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
         cr_expect_eq(strstr(advice, "run SAVE on 7005") == NULL, from_rdb, "%s", advice);
-        cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).rival == MODEL_NOBODY, from_rdb);
+        cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).other_count == 0, from_rdb);
         expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, "choose 7004");
         expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7004, 7001 }, NULL);
     }
@@ -1056,7 +1148,8 @@ Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_mo
     set_replica(OLD, "master_link_down_since_seconds:900");
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
-    cr_expect_not_null(strstr(loss.text, "replica 7004 may have more"), "%s", loss.text);
+    cr_expect_not_null(
+        strstr(loss.text, "7004, last seen with 5,461 keys, may have"), "%s", loss.text);
 
     /* 7005 has copied the empty node that has the address of 7001 now. */
     model->nodes[primary]->address.port = 0;
@@ -1137,11 +1230,11 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
                              is_old ? 900 : 20));
         findings_update(model, model->merged_at, model->merged_wall);
         const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
-        cr_expect_not_null(strstr(finding->advice, "first start 7004"), "%s", finding->advice);
+        cr_expect_not_null(strstr(finding->advice, "Then start 7004"), "%s", finding->advice);
         cr_expect_not(plan_repair(model, finding, NULL, &plan, &error), "%d", i);
         cr_assert_not(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error));
         cr_expect(strstr(error.text, "7005 has 3,000") != NULL &&
-                      strstr(error.text, "7004 may have more, and last had 5,461 keys") != NULL &&
+                      strstr(error.text, "7004, last seen with 5,461 keys, may have") != NULL &&
                       strstr(error.text, "failover 7005 --takeover --accept-loss") != NULL,
             "%s", error.text);
         cr_assert(plan_failover_lossy(
@@ -1210,7 +1303,8 @@ Test(console_recovery, a_replica_is_not_promoted_past_one_that_is_ahead)
     struct recovery recovery = recovery_find(model, primary, behind);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     cr_expect_not(recovery.is_harmless);
-    cr_expect_not_null(strstr(loss.text, "7004 may have other keys"), "%s", loss.text);
+    cr_expect_not_null(
+        strstr(loss.text, "7004, last seen with 6,000 keys, may have"), "%s", loss.text);
 }
 
 /* It may have been shut down just after writes that neither slotctl nor the replica has seen. */
@@ -1220,7 +1314,7 @@ Test(console_recovery, the_rdb_file_of_a_primary_may_have_more_than_a_full_copy)
     struct error error;
     lose(servers[1], &disks[1], &copies[0], 2, true);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
-    cr_expect_not_null(strstr(finding->advice, "copy the RDB file of 7001"), "%s", finding->advice);
+    cr_expect_not_null(strstr(finding->advice, "copy the files of 7001"), "%s", finding->advice);
     expect_plan_refused(plan_repair(model, finding, NULL, &plan, &error), &error,
         "copy the files of 7001, and don't start it before the takeover");
 }
@@ -1253,7 +1347,7 @@ Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
     }
     lose(servers[1], &disks[2], &copies[0], 2, false);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect_not_null(strstr(advice, "a finished rewrite), run SAVE on 7005"), "%s", advice);
+    cr_expect(is_backed_up(advice, 7005), "%s", advice);
 }
 
 static void expect_advice(const char *kind, const char *part)
@@ -1728,7 +1822,7 @@ Test(console_recovery, the_files_of_a_lost_target_are_copied_before_it_is_starte
         model, scratch_printf("0-5460 10923-16383 [0->-%s]", fake_cluster_id(2)), "");
     fake_cluster_silence(model, 7003);
     const char *advice = fake_cluster_finding(model, "node-down")->advice;
-    cr_expect_eq(strstr(advice, "first copy its files"), advice, "%s", advice);
+    cr_expect_eq(strstr(advice, "copy the files of 7003"), advice, "%s", advice);
     cr_expect(strstr(advice, "start 7003 again"), "%s", advice);
 }
 

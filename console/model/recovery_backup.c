@@ -1,0 +1,139 @@
+#include "console/model/recovery_backup.h"
+
+#include "common/buffer.h"
+#include "common/text.h"
+#include "console/model/format.h"
+#include <string.h>
+
+enum { NAMED_MAX = 4 }; /* nodes per enum recovery_place */
+
+/* What the user should know about the copy, in parentheses; or nothing. */
+static void recovery_backup_add_details(
+    struct buffer *out, const struct model *model, const struct recovery_holder *holder)
+{
+    const struct model_node *node = model->nodes[holder->node];
+    int64_t last = recovery_last_known(node).keys;
+    struct format keys;
+    if (holder->place == RECOVERY_SET_ASIDE)
+        buffer_printf(out, " (%.100s, with %s)", node->figures.copy_file,
+            format_keys(&keys, node->figures.copy_keys));
+    else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
+        buffer_printf(out, " (%s%s%s)", format_keys(&keys, node->figures.keys),
+            holder->has_moved ? ", which its next synchronization will delete" : "",
+            model_node_has_disk_error(node) ? "; it has disk errors, so fix those first" : "");
+    else if (holder->place == RECOVERY_ON_DISK && recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
+        buffer_append_text(out, " (if it has an RDB file)");
+    else if (holder->place == RECOVERY_ON_DISK && last > 0)
+        buffer_printf(out, " (last seen with %s)", format_keys(&keys, last));
+}
+
+/* Adds the step for the nodes that have their copy in this place. */
+static void recovery_backup_add_step(struct buffer *out, const struct model *model,
+    const struct recovery_holder *holders, unsigned count, enum recovery_place place)
+{
+    static const struct {
+        const char *start, *end_for_one, *end_for_several;
+    } steps[] = {
+        [RECOVERY_IN_MEMORY] = { "run SAVE on", " and copy its RDB file",
+            ", and copy their RDB files" },
+        [RECOVERY_ON_DISK] = { "copy the files of", "", "" },
+        [RECOVERY_SET_ASIDE] = { "keep the file saved by former replica", "", "" },
+    };
+    unsigned total = 0, named = 0;
+    for (unsigned h = 0; h < count; h++)
+        total += holders[h].place == place;
+    if (total == 0)
+        return;
+    buffer_printf(out, "%s%s", out->len > 0 ? ", and " : "", steps[place].start);
+    for (unsigned h = 0; h < count && named < NAMED_MAX; h++) {
+        if (holders[h].place != place)
+            continue;
+        named++;
+        buffer_printf(out, "%s %s",
+            named == 1       ? ""
+            : named == total ? " and"
+                             : ",",
+            finding_node_name(model, holders[h].node).text);
+        recovery_backup_add_details(out, model, &holders[h]);
+    }
+    if (total > named)
+        buffer_append_text(out, " and all other current and former nodes of the shard");
+    buffer_append_text(out, total == 1 ? steps[place].end_for_one : steps[place].end_for_several);
+}
+
+struct recovery_backup recovery_backup_describe(
+    const struct model *model, const struct recovery_holder *holders, unsigned count)
+{
+    struct recovery_backup backup = { "" };
+    struct buffer steps = { 0 };
+    for (enum recovery_place place = 0; place < RECOVERY_PLACES; place++)
+        recovery_backup_add_step(&steps, model, holders, count, place);
+    if (steps.len > 0)
+        text_print(backup.text, sizeof backup.text,
+            "%.*s, so that slotctl restore FILE --missing can later add missing keys",
+            (int)steps.len, steps.data);
+    buffer_free(&steps);
+    return backup;
+}
+
+/* Unless the primary syncs every write, a power failure may have cut off the end of its file. */
+static bool recovery_backup_needs_replica(
+    const struct model_node *primary, const struct recovery *recovery)
+{
+    if (recovery->copy == RECOVERY_NO_COPY)
+        return false;
+    if (recovery->disk == RECOVERY_DISK_FULL)
+        return !recovery_syncs_every_write(primary);
+    return recovery->disk == RECOVERY_DISK_UNKNOWN || recovery->file_may_be_newer ||
+           recovery->lost_has_more;
+}
+
+/* It may have saved writes that no replica has received, above all if it was shut down cleanly. A
+ * target of slot moves without slots of its own can become a replica when it starts. */
+static bool recovery_backup_needs_primary(
+    const struct model_node *primary, const struct recovery *recovery)
+{
+    if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)
+        return true;
+    return recovery->disk != RECOVERY_DISK_EMPTY &&
+           (recovery->takes_over || primary->slot_count == 0);
+}
+
+struct recovery_backup recovery_backup_describe_all(
+    const struct model *model, int primary, const struct recovery *recovery)
+{
+    struct recovery_holder holders[2 + RECOVERY_OTHERS_MAX];
+    unsigned count = 0;
+    if (recovery_backup_needs_replica(model->nodes[primary], recovery))
+        holders[count++] = (struct recovery_holder){ recovery->replica, RECOVERY_IN_MEMORY, false };
+    if (recovery_backup_needs_primary(model->nodes[primary], recovery))
+        holders[count++] = (struct recovery_holder){ primary, RECOVERY_ON_DISK, false };
+    memcpy(holders + count, recovery->others, recovery->other_count * sizeof *holders);
+    struct recovery_backup backup =
+        recovery_backup_describe(model, holders, count + recovery->other_count);
+    size_t len = strlen(backup.text);
+    if (len > 0 && recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_FULL)
+        text_print(backup.text + len, sizeof backup.text - len,
+            " (if a copy has newer values, use --replace, which undoes later changes)");
+    return backup;
+}
+
+void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary)
+{
+    struct buffer names = { 0 };
+    for (int i = 0; i < (int)model->node_count; i++)
+        if ((primary == MODEL_NOBODY ||
+                node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id)) &&
+            recovery_risks_sync(model, i))
+            buffer_printf(
+                &names, "%s%s", names.len > 0 ? " and " : "", finding_node_name(model, i).text);
+    if (names.len > 0 && finding->advice[0] != '\0') {
+        char then[sizeof finding->advice];
+        memcpy(then, finding->advice, sizeof then);
+        finding_advise(finding,
+            "first run SAVE on %.*s and copy the RDB file (for slotctl restore FILE --missing): a "
+            "replica that reconnects deletes any writes that its primary lacks. Then %s",
+            (int)names.len, names.data, then);
+    }
+    buffer_free(&names);
+}

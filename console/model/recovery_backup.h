@@ -1,0 +1,24 @@
+/* Advice to back up the copies of a shard's keys before a recovery replaces them. Whichever node
+ * ends up as the primary, all others synchronize with it, and delete what it lacks. So the advice
+ * names every copy that isn't certain to survive, and no later step can lose a key for good. */
+#ifndef CONSOLE_MODEL_RECOVERY_BACKUP_H
+#define CONSOLE_MODEL_RECOVERY_BACKUP_H
+
+#include "console/model/recovery.h"
+
+/* "copy the files of 7001 (...)", without a full stop. Empty: there is nothing to back up. */
+struct recovery_backup {
+    char text[1000];
+};
+
+/* For these nodes. Of many nodes, only the first few are named. */
+struct recovery_backup recovery_backup_describe(
+    const struct model *model, const struct recovery_holder *holders, unsigned count);
+/* For all nodes whose keys may be replaced by the steps that recovery_advise() gives. */
+struct recovery_backup recovery_backup_describe_all(
+    const struct model *model, int primary, const struct recovery *recovery);
+/* For advice that may reconnect replicas of this primary, or of any if it is MODEL_NOBODY: puts a
+ * backup of those with recovery_risks_sync() before it. */
+void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary);
+
+#endif
