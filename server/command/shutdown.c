@@ -157,8 +157,9 @@ static bool shutdown_waits_for_failover(const struct shutdown *now)
         bus_thread_post(shutdown_hand_over, NULL, (void *)(uintptr_t)now->number);
         return true;
     }
-    log_write(LOG_WARNING, "No replica has taken over. SHUTDOWN FAILOVER needs a replica that runs "
-                           "slotd, is in sync and does not have cluster-replica-no-failover");
+    log_write(LOG_WARNING,
+        "No replica has taken over. SHUTDOWN FAILOVER needs a replica that runs "
+        "slotd, is in sync, can save its data and does not have cluster-replica-no-failover");
     return false;
 }
 

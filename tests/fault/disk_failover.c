@@ -79,6 +79,22 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either, VARIANT_TES
     cluster_wait_ok(cluster, 2000);
 }
 
+Test(disk_failover, shutdown_does_not_hand_over_to_a_replica_with_a_full_disk, VARIANT_TEST)
+{
+    const char *disk = small_disk_mount(400);
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout %d\nauto-aof-rewrite-percentage 0\n", TIMEOUT_MS);
+    struct node *primary = cluster->nodes[0], *full = cluster->nodes[3];
+    cr_assert_eq(symlink(disk, node_path(full, "appendonlydir")), 0);
+    node_expect(full, "OK", "CONFIG SET appendonly yes");
+    node_wait_aof_rewrite(full);
+    small_disk_fill(disk);
+    node_expect(primary, "OK", "SET {06S} %s", scratch_printf("%10000s", "x"));
+    wait_until(20000, node_info_is(full, "aof_last_write_status", "err"));
+    node_expect(primary, "-*", "SHUTDOWN SAFE FAILOVER");
+    cr_expect(node_has_role(primary, "master"));
+}
+
 /* The replica is missing writes. */
 Test(disk_failover, primary_stays_if_the_replica_is_not_connected, VARIANT_TEST)
 {
