@@ -3,6 +3,7 @@
 #include "server/check.h"
 
 #include "common/memory.h"
+#include "common/number.h"
 #include "server/command/command_list.h"
 #include "server/journal/aof_damage.h"
 #include "server/journal/aof_load.h"
@@ -21,12 +22,14 @@
 enum { CHECK_USAGE = 2 };
 
 static const char check_aof_usage[] =
-    "Usage: slotd-check-aof [--fix] FILE\n"
+    "Usage: slotd-check-aof [--fix [--at OFFSET]] FILE\n"
     "\n"
     "Checks an append-only file. FILE is its manifest, or a single file with commands.\n"
     "\n"
-    "  --fix   after confirmation, truncate the file before the first damaged command;\n"
-    "          the removed data is first saved in the same directory\n"
+    "  --fix         after confirmation, truncate the file before the first damaged\n"
+    "                command; the removed data is first saved in the same directory\n"
+    "  --at OFFSET   treat the command at this offset of the last file as damaged;\n"
+    "                slotd logs the offset if it can't execute a command\n"
     "\n"
     "Example:\n"
     "       slotd-check-aof appendonlydir/appendonly.aof.manifest\n";
@@ -107,6 +110,11 @@ int check_rdb_main(int argc, char **argv)
 
 /* ---- The append-only file ---- */
 
+struct check_options {
+    bool fix;
+    int64_t at; /* -1: --at wasn't given */
+};
+
 static bool check_knows_command(struct bytes name)
 {
     const struct command_entry *container = NULL;
@@ -117,10 +125,13 @@ static bool check_aof_command(
     void *context, const struct bytes *argv, size_t argc, struct error *error)
 {
     const struct command_entry *container = NULL;
-    if (command_lookup_original(argv, (int)argc, &container))
-        return true;
-    return error_set(error, "unknown %s '%.*s'", container ? "subcommand of" : "command",
-        BYTES_SHOWN(argv[0], 64));
+    const struct command_entry *entry = command_lookup_original(argv, (int)argc, &container);
+    if (entry == NULL)
+        return error_set(error, "unknown %s '%.*s'", container ? "subcommand of" : "command",
+            BYTES_SHOWN(argv[0], 64));
+    if (!command_takes(entry->command, (int)argc))
+        return error_set(error, "wrong number of arguments for '%s'", entry->name);
+    return !(entry->command->flags & CMD_EXEC) || error_set(error, "EXEC without MULTI");
 }
 
 /* Says what truncating the file would remove. */
@@ -175,19 +186,27 @@ static bool check_repair(const struct aof_files *files, const char *name, int fd
     return true;
 }
 
-static bool check_aof_part(
-    const struct aof_files *files, const char *name, bool last, bool fix, struct error *error)
+static bool check_aof_part(const struct aof_files *files, const char *name, bool last,
+    const struct check_options *options, struct error *error)
 {
     static const struct aof_loader loader = {
         .load_rdb = check_read_rdb, .apply = check_aof_command, .knows = check_knows_command
     };
-    struct aof_check check;
+    struct aof_check check = { .damaged_at = last ? options->at : -1 };
     if (aof_load_check(files, name, last, &loader, &check, error)) {
         printf("%s: valid, %lld command%s in %lld bytes\n", name, (long long)check.commands,
             check_plural(check.commands), (long long)check.size);
-        return true;
+        return check.damaged_at < 0 || check.size == 0 ||
+               error_set(error, "No command begins at offset %lld. The file was not changed.",
+                   (long long)check.damaged_at);
     }
     printf("%s\n", error->text);
+    if (check.rejected >= 0 && last)
+        return error_set(error,
+            "The file was not changed. If the command is intact, load the file with the server "
+            "that "
+            "wrote it. If it is damaged, --fix --at %lld removes it and all later commands.",
+            (long long)check.rejected);
     if (check.valid < 0)
         return error_set(error, "--fix cannot repair this.");
     if (!last)
@@ -197,14 +216,16 @@ static bool check_aof_part(
     int fd = openat(files->fd, name, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return aof_files_error(files, name, "cannot open the file", error);
-    bool ok = check_print_loss(fd, &check, error) &&
-              (fix ? check_repair(files, name, fd, &check, error)
-                   : error_set(error, "The file was not changed. To truncate it, use --fix."));
+    bool ok =
+        check_print_loss(fd, &check, error) &&
+        (options->fix ? check_repair(files, name, fd, &check, error)
+                      : error_set(error, "The file was not changed. To truncate it, use --fix."));
     close(fd);
     return ok;
 }
 
-static bool check_aof_manifest(struct aof_files *files, bool fix, struct error *error)
+static bool check_aof_manifest(
+    struct aof_files *files, const struct check_options *options, struct error *error)
 {
     struct aof_manifest manifest;
     if (!aof_files_read(files, &manifest, error))
@@ -213,12 +234,12 @@ static bool check_aof_manifest(struct aof_files *files, bool fix, struct error *
     for (size_t i = 0; ok && i < manifest.count; i++)
         if (manifest.files[i].type != AOF_HISTORY)
             ok = check_aof_part(files, manifest.files[i].name,
-                aof_files_is_last_written(files, &manifest, i), fix, error);
+                aof_files_is_last_written(files, &manifest, i), options, error);
     aof_manifest_free(&manifest);
     return ok;
 }
 
-static bool check_aof(const char *path, bool fix, struct error *error)
+static bool check_aof(const char *path, const struct check_options *options, struct error *error)
 {
     struct stat status;
     if (stat(path, &status) != 0 || access(path, R_OK) != 0)
@@ -242,8 +263,8 @@ static bool check_aof(const char *path, bool fix, struct error *error)
     if (files.fd < 0) {
         ok = error_set(error, "cannot open the directory %s: %s", files.dirname, strerror(errno));
     } else {
-        ok = is_manifest ? check_aof_manifest(&files, fix, error)
-                         : check_aof_part(&files, files.filename, true, fix, error);
+        ok = is_manifest ? check_aof_manifest(&files, options, error)
+                         : check_aof_part(&files, files.filename, true, options, error);
         close(files.fd);
     }
     free(copy);
@@ -253,8 +274,11 @@ static bool check_aof(const char *path, bool fix, struct error *error)
 int check_aof_main(int argc, char **argv)
 {
     struct error error;
-    bool fix = argc > 1 && strcmp(argv[1], "--fix") == 0;
-    if (argc != 2 + fix || argv[argc - 1][0] == '-')
+    struct check_options options = { .fix = argc > 1 && strcmp(argv[1], "--fix") == 0, .at = -1 };
+    bool has_offset = options.fix && argc > 3 && strcmp(argv[2], "--at") == 0 &&
+                      number_parse(bytes_of(argv[3]), &options.at) && options.at >= 0;
+    if (argc != 2 + options.fix + 2 * has_offset || argv[argc - 1][0] == '-')
         return check_print_usage(check_aof_usage, argc, argv);
-    return check_exit_code(check_init(&error) && check_aof(argv[argc - 1], fix, &error), &error);
+    return check_exit_code(
+        check_init(&error) && check_aof(argv[argc - 1], &options, &error), &error);
 }

@@ -370,8 +370,7 @@ static void command_command_reply_keys(struct call *call, bool with_flags)
         reply_error(call->reply, "Invalid command specified");
     else if (!entry->command->keys || entry->command->keys->flags & KEY_NOT_KEY)
         reply_error(call->reply, "The command has no key arguments");
-    else if ((entry->command->arity > 0 && entry->command->arity != argc) ||
-             argc < -entry->command->arity)
+    else if (!command_takes(entry->command, argc))
         reply_error(call->reply, "Invalid number of arguments specified for command");
     else
         command_command_reply_found_keys(call, entry, with_flags);

@@ -132,8 +132,7 @@ bool admission_is_acceptable(const struct request *request, struct session *sess
         return false;
     }
     const struct command *command = request->entry->command;
-    if ((command->arity > 0 && command->arity != request->argc) ||
-        request->argc < -command->arity || !command->run) {
+    if (!command_takes(command, request->argc) || !command->run) {
         if (command->flags & CMD_EXEC) {
             reply_error(reply, "EXECABORT Transaction discarded because of: wrong number of "
                                "arguments for 'exec' command");

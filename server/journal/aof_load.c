@@ -41,10 +41,11 @@ struct input {
     const char *name;
     int fd;
     int64_t size;
-    int64_t offset;     /* in the file, of the first byte in `data` that has not been consumed */
-    int64_t valid;      /* the end of the last complete command or transaction */
-    struct buffer data; /* bytes of the file */
-    size_t used;        /* bytes at the start of `data` that have been consumed */
+    int64_t offset; /* in the file, of the first byte in `data` that has not been consumed */
+    int64_t valid;  /* the end of the last complete command or transaction */
+    int64_t valid_commands; /* result->commands at `valid` */
+    struct buffer data;     /* bytes of the file */
+    size_t used;            /* bytes at the start of `data` that have been consumed */
     struct resp_reader reader;
     int64_t base_done, total; /* for the progress: bytes of earlier files, bytes of all files */
     int64_t reported;
@@ -52,28 +53,60 @@ struct input {
 
 enum outcome { COMMAND, END, TRUNCATED, FAILED };
 
+/* A base whose first bytes are wrong may be an RDB file, and nothing of it would remain. */
+static bool aof_load_can_truncate(const struct input *in)
+{
+    return in->valid > 0 || strstr(in->name, ".incr.") != NULL;
+}
+
+/* Adds the repair to an error that ends with "a replica". options: those after --fix. */
+static bool aof_load_advise_fix(const struct input *in, struct error *error, const char *options)
+{
+    struct error fault = *error;
+    if (in->last && aof_load_can_truncate(in))
+        error_set(error,
+            "%s. If there is none, slotd-check-aof --fix%s %s/%s.manifest removes the remaining "
+            "%lld bytes",
+            fault.text, options, in->files->dirname, in->files->filename,
+            (long long)(in->size - in->valid));
+    return false;
+}
+
 /* fault: in Redis's wording. */
 static bool aof_load_report_fault(
     const struct input *in, struct error *error, const char *fault, const char *what)
 {
     const struct aof_files *files = in->files;
-    /* A base whose first bytes are wrong may be an RDB file, and nothing of it would remain. */
-    bool keeps_data = in->valid > 0 || strstr(in->name, ".incr.") != NULL;
     if (in->check != NULL) {
-        in->check->valid = keeps_data ? in->valid : -1;
+        in->check->valid = aof_load_can_truncate(in) ? in->valid : -1;
         return error_set(error, "%s/%s: %s at offset %lld: %s", files->dirname, in->name, fault,
             (long long)in->offset, what);
     }
-    char advice[sizeof error->text] = "";
-    if (in->last && keeps_data)
-        snprintf(advice, sizeof advice,
-            ". If there is none, slotd-check-aof --fix %s/%s.manifest removes the remaining %lld "
-            "bytes",
-            files->dirname, files->filename, (long long)(in->size - in->valid));
-    return error_set(error,
+    error_set(error,
         "%s reading the append only file %s/%s at offset %lld: %s. The file was not changed. "
-        "Restore it from a backup or a replica%s",
-        fault, files->dirname, in->name, (long long)in->offset, what, advice);
+        "Restore it from a backup or a replica",
+        fault, files->dirname, in->name, (long long)in->offset, what);
+    return aof_load_advise_fix(in, error, "");
+}
+
+/* A well-formed command that the loader rejects may be damaged, or may come from another server or
+ * a module. Only the operator can tell, so the repair has to name its offset. */
+static bool aof_load_report_rejected(const struct input *in, int64_t at, struct error *error)
+{
+    struct error why = *error;
+    char options[32];
+    if (in->check != NULL) {
+        in->check->rejected = aof_load_can_truncate(in) ? at : -1;
+        return error_prefix(
+            error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
+    }
+    error_set(error,
+        "cannot load %s/%s at offset %lld: %.120s. The file was not changed. If the command is "
+        "intact, use the server and settings that wrote it. Otherwise restore the file from a "
+        "backup or a replica",
+        in->files->dirname, in->name, (long long)at, why.text);
+    snprintf(options, sizeof options, " --at %lld", (long long)at);
+    return aof_load_advise_fix(in, error, options);
 }
 
 static bool aof_load_report_damage(const struct input *in, struct error *error, const char *what)
@@ -220,10 +253,12 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
 {
     if (aof_load_is_stream_command(in->reader.argv[0]))
         return true;
-    if (!in->loader->apply(in->loader->context, in->reader.argv, in->reader.argc, error)) {
-        return error_prefix(
-            error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
+    if (in->check != NULL && at == in->check->damaged_at) {
+        in->offset = at;
+        return aof_load_report_fault(in, error, "Damaged command", "specified with --at");
     }
+    if (!in->loader->apply(in->loader->context, in->reader.argv, in->reader.argc, error))
+        return aof_load_report_rejected(in, at, error);
     in->result->commands++;
     if (in->result->has_ended && in->result->stream_id[0] != '\0') /* an unknown stream */
         memcpy(in->result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
@@ -310,6 +345,7 @@ static bool aof_load_commands(struct input *in, struct error *error)
     for (;;) {
         int64_t at = in->offset, from = at, to = at;
         in->valid = at;
+        in->valid_commands = in->result->commands;
         enum outcome outcome = aof_load_next_command(in, error);
         bool multi =
             outcome == COMMAND && in->reader.argc == 1 && bytes_is(in->reader.argv[0], "multi");
@@ -395,10 +431,10 @@ bool aof_load_check(const struct aof_files *files, const char *name, bool last,
         .loader = loader,
         .result = &result,
         .name = name };
-    *check = (struct aof_check){ .valid = -1 };
+    check->valid = check->rejected = -1;
     bool good = aof_load_file(&in, error);
     check->size = in.size;
-    check->commands = result.commands;
+    check->commands = good ? result.commands : in.valid_commands;
     return good;
 }
 

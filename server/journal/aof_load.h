@@ -1,5 +1,5 @@
 /* Reads one part of an append-only file as aof_load does, but changes nothing. With the same code,
- * slotd-check-aof and slotd can't disagree about a file. */
+ * slotd-check-aof and slotd can't disagree about the format of a file. */
 #ifndef SERVER_JOURNAL_AOF_LOAD_H
 #define SERVER_JOURNAL_AOF_LOAD_H
 
@@ -7,11 +7,14 @@
 #include "server/journal/aof_files.h"
 
 struct aof_check {
+    /* Set by the caller: the offset of a command that counts as damaged; -1: none. */
+    int64_t damaged_at;
     int64_t size;     /* of the file, in bytes */
-    int64_t commands; /* that were passed to the loader */
+    int64_t commands; /* that were passed to the loader, up to `valid` */
     /* After a failure: the length to which the file can be truncated to make it valid. -1: that
      * would not help, for example because the RDB data is damaged. */
     int64_t valid;
+    int64_t rejected; /* the offset of a well-formed command that the loader has rejected, or -1 */
 };
 
 /* last: no later part has data. False and error if the file can't be loaded as it is. Blocks. */

@@ -223,6 +223,12 @@ struct command_entry {
     const char *called; /* the name that clients use, owned if it is not `name`; NULL: disabled */
 };
 
+/* Whether the command's arity allows this many arguments, including its name. */
+static inline bool command_takes(const struct command *command, int argc)
+{
+    return command->arity > 0 ? argc == command->arity : argc >= -command->arity;
+}
+
 /* Registers the commands of these tables. `families` ends with NULL. Once, before any other thread
  * runs. */
 void command_table_init(const struct command *const *families);

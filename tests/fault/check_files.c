@@ -69,6 +69,38 @@ Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
     node_expect(node, "3", "DBSIZE");
 }
 
+Test(check_files, a_command_that_fails_is_removed_only_at_its_offset)
+{
+    static const struct {
+        const char *removed, *found; /* NULL: it is found only when it is executed */
+        int offset;
+    } faults[] = {
+        { "*2\r\n$3\r\nSET\r\n$1\r\nb\r\n" SET("c"), "wrong number of arguments", 27 },
+        { EXEC SET("c"), "EXEC without MULTI", 27 },
+        { "*3\r\n$3\r\nSEU\r\n$1\r\nb\r\n$1\r\nv\r\n", "unknown command", 27 },
+        { "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n" SET("c"), NULL, 27 },
+        { MULTI SET("b") "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n" EXEC, NULL, 27 + 15 + 27 },
+    };
+    const char *increment = start_node();
+    for (size_t f = 0; f < sizeof faults / sizeof *faults; f++) {
+        const char *damaged = scratch_printf("%s%s", SET("a"), faults[f].removed);
+        const char *fix = scratch_printf("aof --fix --at %d " MANIFEST, faults[f].offset);
+        node_kill(node);
+        file_write_text(increment, damaged);
+        const char *log = node_expect_refusal(node, NULL);
+        cr_expect_not_null(strstr(log, scratch_printf("slotd-check-%s removes the remaining %zu",
+                                           fix, strlen(faults[f].removed))),
+            "%s", log);
+        expect_check(faults[f].found != NULL, faults[f].found != NULL ? faults[f].found : "valid",
+            "y", "aof --fix " MANIFEST);
+        expect_check(1, "was not changed", "y", "aof --fix --at 28 " MANIFEST);
+        cr_assert_str_eq(file_read(increment, NULL), damaged);
+        expect_check(0, "at offset 27 keeps 1 command", "y", fix);
+        node_restart(node);
+        node_expect(node, "3", "DBSIZE");
+    }
+}
+
 Test(check_files, fix_refuses_what_truncating_cannot_repair)
 {
     const char *increment = start_node();
