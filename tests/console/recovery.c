@@ -153,7 +153,9 @@ static void follow(struct shard *shard, const json_t *finding)
     fprintf(stderr, "%s\n", advice);
     if (strncmp(advice, "wait", 4) == 0)
         return;
-    if (strncmp(advice, start, strlen(start)) == 0 ||
+    const char *backup = strstr(advice, "can later add missing keys"); /* none is needed here */
+    const char *way = backup != NULL ? strstr(backup, ". Then ") + strlen(". Then ") : advice;
+    if (strncmp(way, start, strlen(start)) == 0 ||
         (strstr(advice, if_aof) != NULL && shard->saving == SAVES_AOF))
         start_again(shard, advice);
     else
@@ -469,7 +471,7 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     cr_expect(slotctl_printed("can't synchronize with it"), "%s", slotctl_output);
     const char *failover = scratch_printf("failover %d --takeover", port);
     cr_assert_eq(slotctl("-p %d --yes %s", port, failover), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has 900 of") && slotctl_printed("last had 1,500 keys") &&
+    cr_expect(slotctl_printed("has 900 of") && slotctl_printed("seen with 1,500 keys") &&
                   slotctl_printed(scratch_printf("%s --accept-loss", failover)),
         "%s", slotctl_output);
 

@@ -105,7 +105,7 @@ Test(console_repairs, a_replica_that_cannot_be_queried_may_have_more)
     model->nodes[silent]->figures = (struct model_figures){ 0 };
     model->nodes[silent]->figures_at = 0;
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
-    cr_expect_eq(recovery.rival, silent);
+    cr_expect_eq(recovery_find_unread_replica(model, &recovery), silent);
     cr_expect_eq(recovery.copy, RECOVERY_OLD_COPY);
 }
 
@@ -515,6 +515,12 @@ Test(console_repairs, the_slots_of_a_shard_that_is_gone_are_assigned_only_with_c
         plan_repair(model, finding, &(struct plan_loss){ .slots = finding->slots }, &plan, &error),
         "%s", error.text);
     expect_plan_text_with(&plan, "7005 may have keys in these slots");
+    plan_free(&plan);
+    model->nodes[fake_cluster_find(model, 7002)]->health = MODEL_FAILED;
+    cr_assert(
+        plan_repair(model, finding, &(struct plan_loss){ .slots = finding->slots }, &plan, &error),
+        "%s", error.text);
+    cr_expect_null(strstr(plan.notes, "7002 may have keys"), "%s", plan.notes);
     plan_free(&plan);
 }
 
