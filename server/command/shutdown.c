@@ -163,18 +163,22 @@ static bool shutdown_waits_for_failover(const struct shutdown *now)
     return false;
 }
 
+/* False: the shutdown has been cancelled. */
+static bool shutdown_check_safe(const struct shutdown *now)
+{
+    if ((now->flags & (SHUTDOWN_SAFE | SHUTDOWN_FORCE)) != SHUTDOWN_SAFE || !shutdown_has_slots())
+        return true;
+    log_write(LOG_WARNING, "This node is a primary with slots, so a shutdown with SAFE is refused. "
+                           "Add FAILOVER to let a replica take over first");
+    shutdown_cancel(now->number);
+    return false;
+}
+
 /* False: the shutdown has to wait, or has been cancelled. */
 static bool shutdown_leave_slots(const struct shutdown *now)
 {
-    if (shutdown_has_slots() && shutdown_waits_for_failover(now))
+    if ((shutdown_has_slots() && shutdown_waits_for_failover(now)) || !shutdown_check_safe(now))
         return false;
-    if ((now->flags & (SHUTDOWN_SAFE | SHUTDOWN_FORCE)) == SHUTDOWN_SAFE && shutdown_has_slots()) {
-        log_write(LOG_WARNING,
-            "This node is a primary with slots, so a shutdown with SAFE is refused. "
-            "Add FAILOVER to let a replica take over first");
-        shutdown_cancel(now->number);
-        return false;
-    }
     pthread_mutex_lock(&shutdown_mutex);
     if (shutdown_is_open(now->number))
         shutdown_state.may_leave = true;
@@ -245,6 +249,8 @@ static void shutdown_exit_now(void)
 
 static void shutdown_stop(const struct shutdown *now)
 {
+    if (!shutdown_check_safe(now)) /* a replica may have been elected while it was saving */
+        return;
     pthread_mutex_lock(&shutdown_mutex);
     bool decided = shutdown_is_open(now->number);
     if (decided)

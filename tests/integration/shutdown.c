@@ -1,6 +1,7 @@
 /* Shutdowns of a server that is in the middle of something: it must exit soon, without a sanitizer
  * report, and with all data on disk. */
 #include "tests/support/bad_host.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
@@ -401,4 +402,22 @@ Test(shutdown, with_failover_and_safe_exits_only_when_a_replica_has_taken_over)
     cr_expect_eq(node_wait_exit(primary, 20000), 0);
     wait_until(10000, node_has_role(replica, "master")); /* no other node could have voted */
     node_expect(replica, "v", "GET k");
+}
+
+Test(shutdown, with_safe_is_cancelled_if_the_replica_takes_over_meanwhile, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct client *client = client_open(node_port(replica));
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 1000000");
+    client_queue(client, "SHUTDOWN SAFE SAVE");
+    client_flush(client);
+    wait_until(20000, strstr(node_log(replica), "Shutting down") != NULL);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 0");
+    client_expect_next(client, "-ERR Errors trying to SHUTDOWN. Check logs.");
+    client_close(client);
+    cr_expect(node_has_role(replica, "master"));
 }
