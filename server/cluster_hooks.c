@@ -147,7 +147,7 @@ static void cluster_hooks_slots_left(const struct slot_set *slots)
 
 static const struct cluster_hooks cluster_hooks_table = {
     .replication = replication_for_cluster,
-    .is_online = replication_is_online,
+    .has_replica = replication_has_replica,
     .follow = cluster_hooks_follow,
     .lead = replication_lead,
     .pause = cluster_hooks_pause,

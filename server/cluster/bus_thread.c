@@ -662,13 +662,13 @@ static bool bus_thread_can_save(void *context)
     return nodes_conf_is_writable(bus_thread.conf);
 }
 
-static bool bus_thread_is_online(void *context, const char *ip, int port)
+static bool bus_thread_has_replica(void *context, const char *ip, int port, bool online)
 {
-    return bus_thread.hooks->is_online(ip, port);
+    return bus_thread.hooks->has_replica(ip, port, online);
 }
 
 static const struct cluster_host host = { NULL, bus_thread_random, bus_thread_replication,
-    bus_thread_count_keys, bus_thread_count_all_keys, bus_thread_can_save, bus_thread_is_online };
+    bus_thread_count_keys, bus_thread_count_all_keys, bus_thread_can_save, bus_thread_has_replica };
 
 /* ---- Start and end ---- */
 

@@ -12,7 +12,7 @@
  * called in the bus thread. */
 struct cluster_hooks {
     struct cluster_replication (*replication)(void); /* the state of this node's replication */
-    bool (*is_online)(const char *ip, int port);     /* see struct cluster_host */
+    bool (*has_replica)(const char *ip, int port, bool online); /* see struct cluster_host */
     /* These three return false while a script that has written is still running. They are then
      * called again at the next tick. */
     /* Become a replica of `node`, which is at `address`. */

@@ -75,10 +75,8 @@ struct cluster_replication {
     bool has_data;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
-    bool has_unique_data; /* a replica: it may have data that its primary can't store */
-    /* A primary: the replicas that have sent PSYNC on a connection that is still open, and those of
-     * them that have loaded its data. */
-    unsigned replicas, online_replicas;
+    bool has_unique_data;     /* a replica: it may have data that its primary can't store */
+    unsigned online_replicas; /* a primary: the connected replicas that have loaded its data */
 };
 
 /* What a primary that this node is to follow has, as seen from here. */
@@ -102,9 +100,9 @@ struct cluster_host {
     size_t (*count_all_keys)(void *context);
     /* Whether nodes.conf can be written. This accesses the disk, so it is slow. */
     bool (*can_save)(void *context);
-    /* Whether a replica that has loaded this node's data is connected from this IP address, and
-     * listens on this port. */
-    bool (*is_online)(void *context, const char *ip, int port);
+    /* Whether a replica that listens on this port is connected from this IP address, and has sent
+     * PSYNC. online: it must also have loaded this node's data. */
+    bool (*has_replica)(void *context, const char *ip, int port, bool online);
 };
 
 /* saved: what nodes.conf had (nodes_conf.h), or NULL for a new node, which gives itself an ID.

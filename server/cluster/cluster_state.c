@@ -40,6 +40,14 @@ void cluster_changed_synced(struct cluster *cluster)
 }
 
 /* The generator splitmix64: several numbers are needed for every message. */
+bool cluster_has_replica(
+    const struct cluster *cluster, const struct cluster_node *node, bool online)
+{
+    const struct cluster_host *host = &cluster->host;
+    return host->has_replica(host->context, node->address.ip, node->address.port, online) ||
+           host->has_replica(host->context, node->address.ip, node->other_port, online);
+}
+
 uint64_t cluster_random_below(struct cluster *cluster, uint64_t bound)
 {
     uint64_t value = cluster->random_state += UINT64_C(0x9e3779b97f4a7c15);

@@ -66,6 +66,11 @@ void cluster_changed_saved(struct cluster *cluster); /* something that nodes.con
 /* The same, and it must survive a power cut: nodes_conf.c says what must. */
 void cluster_changed_synced(struct cluster *cluster);
 
+/* Asks the host's has_replica about the node, with either of its ports. A replica that replicates
+ * from another address than it announces isn't recognized. */
+bool cluster_has_replica(
+    const struct cluster *cluster, const struct cluster_node *node, bool online);
+
 /* A random number below `bound` (> 0), for delays and samples. It is predictable. */
 uint64_t cluster_random_below(struct cluster *cluster, uint64_t bound);
 struct node_id cluster_random_id(struct cluster *cluster); /* cannot be guessed */

@@ -8,10 +8,11 @@
  * successor tells it only when it has connected to this node again. A primary that knew no other
  * node when it started need not wait.
  *
- * After its start it waits longer until its replicas have asked it for a synchronization. A
- * replica that has more data takes its place instead, and would lack the writes of that time. So
- * it also waits for as long as such a replica asks for votes, which may be long: other primaries may
- * still be down, and Redis refuses for two node timeouts after an earlier failover.
+ * After its start it waits longer until all its replicas have asked it for a synchronization,
+ * even those that are flagged as failed: after a restart, such flags are outdated. A replica
+ * that has more data takes its place instead, and would lack the writes of that time. So it also
+ * waits for as long as such a replica asks for votes, which may be long: other primaries may still
+ * be down, and Redis refuses for two node timeouts after an earlier failover.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). For that it must
@@ -81,11 +82,15 @@ void health_note_candidate(struct cluster *cluster)
 
 bool health_awaits_replica(const struct cluster *cluster)
 {
-    if (!cluster->health.starting || cluster->myself->replica_count == 0 ||
+    if (!cluster->health.starting ||
         cluster->now >= cluster->health.start_delay_end + REPLICA_DELAY)
         return false;
-    unsigned asked = cluster->host.replication(cluster->host.context).replicas;
-    return asked == 0 || asked < nodes_count_good_replicas(&cluster->nodes, cluster->myself);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node->primary == cluster->myself && !cluster_has_replica(cluster, node, false))
+            return true;
+    }
+    return false;
 }
 
 static bool health_must_wait(const struct cluster *cluster)

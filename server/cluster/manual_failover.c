@@ -105,9 +105,7 @@ static bool manual_failover_may_be_empty(
     const struct cluster_host *host = &cluster->host;
     return link_get_peer(replica) != LINK_PEER_COMPACT &&
            host->replication(host->context).online_replicas < cluster->myself->replica_count &&
-           !host->is_online(host->context, replica->address.ip, replica->address.port) &&
-           !host->is_online(host->context, replica->address.ip, replica->other_port) &&
-           host->count_all_keys(host->context) > 0;
+           !cluster_has_replica(cluster, replica, true) && host->count_all_keys(host->context) > 0;
 }
 
 /* After a second request, from the same replica or another, writes stay paused: the last offset may

@@ -79,7 +79,6 @@ struct cluster_replication replication_for_cluster(void)
     struct aof *aof = persistence_aof();
     bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);
     int64_t unwritten = aof_waiting_ms(aof), unsaved = rdb_save_refusing_ms();
-    struct replicas_count replicas = replicas_count(0);
     return (struct cluster_replication){ .offset = (uint64_t)status.offset,
         .link_up = link_up,
         .age = age,
@@ -89,14 +88,13 @@ struct cluster_replication replication_for_cluster(void)
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,
         .has_unique_data = lost_data_primary_lacks_documents(),
-        .replicas = (unsigned)replicas.attached,
-        .online_replicas = (unsigned)replicas.online };
+        .online_replicas = (unsigned)replicas_count(0).online };
 }
 
-bool replication_is_online(const char *ip, int port)
+bool replication_has_replica(const char *ip, int port, bool online)
 {
     struct replica_status status;
-    return ip[0] != '\0' && replicas_find(ip, port, 0, &status);
+    return ip[0] != '\0' && replicas_find(ip, port, online ? 0 : -1, &status);
 }
 
 int replication_stream_database(void)

@@ -67,8 +67,8 @@ struct replication_status {
 struct replication_status replication_status(void);
 /* The same in the form that the cluster's state machine needs. */
 struct cluster_replication replication_for_cluster(void);
-/* Whether the replica with this address has loaded the data of this node, and gets its writes. */
-bool replication_is_online(const char *ip, int port);
+/* As has_replica of struct cluster_host. */
+bool replication_has_replica(const char *ip, int port, bool online);
 /* The database that is selected in the replication stream at journal_offset(). To be called while
  * all turns are stopped. */
 int replication_stream_database(void);

@@ -682,6 +682,22 @@ Test(last_copy_primary, restarted_primary_waits_for_its_replica)
     node_resume(replica);
 }
 
+/* A replica outside the cluster doesn't count in its place. */
+Test(last_copy_primary, restarted_primary_waits_for_each_of_its_replicas, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    struct node *outsider = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary) && node_in_sync(outsider, primary));
+    node_pause(replica);
+    node_kill(primary);
+    int64_t begun = now_ms();
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cr_expect_geq(now_ms() - begun, 2400);
+    node_resume(replica);
+}
+
 /* Its slots may look empty, so a tool would give them away without the keys. That the other replica
  * synchronizes proves nothing. */
 Test(last_copy_primary, restarted_primary_changes_no_slot_while_it_waits_for_its_replica, CASE_TEST)

@@ -513,7 +513,6 @@ static struct cluster_replication sim_replication_state(void *context)
         .disk_failed_ms = refuses ? node->sim->now - node->disk_since : 0,
         .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
         .behind = node->behind,
-        .replicas = UINT_MAX, /* PSYNC is not simulated */
     };
 }
 
@@ -535,9 +534,9 @@ static bool sim_can_save(void *context)
     return ((const struct sim_node *)context)->disk != SIM_DISK_READ_ONLY;
 }
 
-static bool sim_is_online(void *context, const char *ip, int port)
+static bool sim_has_replica(void *context, const char *ip, int port, bool online)
 {
-    return true;
+    return true; /* PSYNC is not simulated */
 }
 
 static size_t sim_count_all_keys(void *context)
@@ -690,7 +689,7 @@ static void sim_launch(struct sim *sim, unsigned index)
         .listen = { .port = SIM_PORT, .bus_port = SIM_BUS_PORT },
     };
     struct cluster_host host = { node, sim_random_bytes, sim_replication_state, sim_count_keys,
-        sim_count_all_keys, sim_can_save, sim_is_online };
+        sim_count_all_keys, sim_can_save, sim_has_replica };
     struct topology saved;
     struct error error = { "" };
     bool is_new = node->saved.len == 0;
