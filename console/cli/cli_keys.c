@@ -66,15 +66,14 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 {
     struct buffer shown = { 0 };
     struct format count;
-    char where[32] = "";
+    struct format where;
     cli_key_list_add(list, name);
     if (list->count > LISTED_MAX)
         return;
     words_quote(&shown, name);
-    if (database != 0)
-        text_print(where, sizeof where, " in database %u", database);
     cli_progress_end(cli);
-    cli_print(cli, "refused: %.*s%s: %s\n", (int)shown.len, shown.data, where, why);
+    cli_print(cli, "refused: %.*s%s: %s\n", (int)shown.len, shown.data,
+        format_in_database(&where, database), why);
     fflush(stdout); /* the command may be killed */
     if (json_object_get(cli->document, "refused_keys") == NULL)
         cli_set(cli, "refused_keys", json_array());

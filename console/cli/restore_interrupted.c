@@ -246,8 +246,7 @@ bool restore_may_replace(struct restore *restore, unsigned database, const struc
     if (!bytes_equal(buffer_bytes(&value), buffer_bytes(payload))) {
         value.len = 0;
         words_quote(&value, name);
-        if (database != 0)
-            buffer_printf(&value, " in database %u", database);
+        buffer_append_text(&value, format_in_database(&(struct format){ "" }, database));
         cli_announce(restore->cli, "skipped, although it may have its old value: %.*s",
             (int)value.len, value.data);
         restore->doubtful++;

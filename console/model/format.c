@@ -32,6 +32,14 @@ const char *format_keys(struct format *out, int64_t count)
     return out->text;
 }
 
+const char *format_in_database(struct format *out, unsigned database)
+{
+    out->text[0] = '\0';
+    if (database != 0)
+        snprintf(out->text, sizeof out->text, " in database %u", database);
+    return out->text;
+}
+
 const char *format_short(struct format *out, double value)
 {
     static const char units[] = { 0, 'k', 'M', 'G', 'T' };

@@ -17,6 +17,8 @@ struct format {
 const char *format_count(struct format *out, int64_t value);
 /* "1 key", "30,112 keys". */
 const char *format_keys(struct format *out, int64_t count);
+/* " in database 3", to follow the name of a key; empty for database 0. */
+const char *format_in_database(struct format *out, unsigned database);
 /* "999", "10.0k", "1.2M"; "-" below 0. */
 const char *format_short(struct format *out, double value);
 /* "512 B", "41 MB"; "-" below 0. */

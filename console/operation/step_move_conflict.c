@@ -17,6 +17,7 @@
 #include "common/rdb.h"
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <stdio.h>
@@ -52,15 +53,6 @@ static void step_conflict_write_name(struct bytes key, size_t most, struct buffe
     buffer_append_text(out, b < key.len ? "...\"" : "\"");
 }
 
-/* The same name may exist in other databases, and the user may be about to delete the key. */
-static struct finding_text step_conflict_name_database(const struct moving_slot *slot)
-{
-    struct finding_text text = { "" };
-    if (slot->database != 0)
-        text_print(text.text, sizeof text.text, " in database %u", slot->database);
-    return text;
-}
-
 static void step_conflict_name_key(struct moving_slot *slot)
 {
     struct operation *operation = slot->operation;
@@ -76,7 +68,7 @@ static void step_conflict_name_key(struct moving_slot *slot)
     step_conflict_write_name(key, NAME_LOGGED_BYTES, &name);
     step_log(operation, "slot %u: %s has a different value for %.*s%s%s", slot->number,
         step_node_name(operation, move->target), (int)name.len, name.data,
-        step_conflict_name_database(slot).text,
+        format_in_database(&(struct format){ "" }, slot->database),
         operation->plan.replace ? ", which will be overwritten" : "");
     buffer_free(&name);
     if (move->conflicts == NAMES_LOGGED)
@@ -121,7 +113,7 @@ static void step_conflict_end(struct moving_slot *slot)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
     text_print(text, sizeof text, "%s has different values for %.*s%s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more, step_conflict_name_database(slot).text,
+        slot->conflict.data, more, format_in_database(&(struct format){ "" }, slot->database),
         step_conflict_option(&operation->plan), keep);
     step_move_slot_give_up(slot, text);
 }
@@ -395,7 +387,7 @@ static void step_conflict_end_refused(struct moving_slot *slot)
             "%s can't read the value of %.*s%s%s (%.110s). The move can't be finished or undone "
             "until you %s, or save such keys elsewhere and delete them",
             step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-            slot->conflict.data, more, step_conflict_name_database(slot).text,
+            slot->conflict.data, more, format_in_database(&(struct format){ "" }, slot->database),
             reason.len > 0 ? reason.data : "Bad data format",
             reason.len > 0
                 ? "change these values"
