@@ -74,6 +74,19 @@ void fake_cluster_report_failed(struct model *model, int port, bool failed)
     node->flags = failed ? node->flags | NODE_FAIL : node->flags & ~(unsigned)NODE_FAIL;
 }
 
+void fake_cluster_say(struct model *model, int port, const char *info)
+{
+    model_build_info(model, fake_cluster_find(model, port), bytes_of(info), 1000);
+}
+
+void fake_cluster_set_saving(
+    struct model *model, int port, const char *save, const char *appendonly)
+{
+    struct model_settings *settings = &model->nodes[fake_cluster_find(model, port)]->settings;
+    setting_keep(settings, BYTES("save"), bytes_of(save));
+    setting_keep(settings, BYTES("appendonly"), bytes_of(appendonly));
+}
+
 void fake_cluster_say_keys(struct model *model, int port, unsigned slot, int32_t keys)
 {
     struct model_node *node = model->nodes[fake_cluster_find(model, port)];

@@ -24,6 +24,11 @@ const struct finding *fake_cluster_finding(const struct model *model, const char
 void fake_cluster_silence(struct model *model, int port);
 /* What the other nodes report about a node. They share what they say about it. */
 void fake_cluster_report_failed(struct model *model, int port, bool failed);
+/* The node has replied with this to INFO. */
+void fake_cluster_say(struct model *model, int port, const char *info);
+/* The node has reported these values of the directives. */
+void fake_cluster_set_saving(
+    struct model *model, int port, const char *save, const char *appendonly);
 /* The node has reported how many keys it has in a slot that it doesn't own. */
 void fake_cluster_say_keys(struct model *model, int port, unsigned slot, int32_t keys);
 /* Adds five nodes: 7001, 7002 and 7003 are primaries, 7004 and 7005 replicas of 7001. 7002 has the

@@ -1,10 +1,9 @@
-/* What the console advises for a lost primary, by what its nodes still have; and keys that a shard
- * has lost. No node runs: tests/console/recovery.c kills real ones. */
+/* What the console advises for a lost primary, by what its nodes still have. No node runs:
+ * tests/console/recovery.c kills real ones. */
 #include "console/model/recovery.h"
 
 #include "console/model/build.h"
 #include "console/model/guard.h"
-#include "console/model/lost_keys.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/choice.h"
@@ -32,24 +31,13 @@ enum { ALL = 5461, OLD = 3000, FILE_KEYS = 4000 };
 
 /* --- the table --- */
 
-static void say(int port, const char *info)
-{
-    model_build_info(model, fake_cluster_find(model, port), bytes_of(info), 1000);
-}
-
 /* 7005 is the only replica of 7001 that answers. */
 static void set_replica(int keys, const char *link)
 {
-    say(7005, scratch_printf("role:slave\r\nmaster_link_status:down\r\n%s\r\nslave_repl_offset:99"
-                             "\r\ndb0:keys=%d,expires=0\r\n",
-                  link, keys));
-}
-
-static void set_saving(int port, const char *save, const char *appendonly)
-{
-    struct model_settings *settings = &model->nodes[fake_cluster_find(model, port)]->settings;
-    setting_keep(settings, BYTES("save"), bytes_of(save));
-    setting_keep(settings, BYTES("appendonly"), bytes_of(appendonly));
+    fake_cluster_say(model, 7005,
+        scratch_printf("role:slave\r\nmaster_link_status:down\r\n%s\r\nslave_repl_offset:99"
+                       "\r\ndb0:keys=%d,expires=0\r\n",
+            link, keys));
 }
 
 static const char *const servers[] = { "slotd_version:0.1.0", "redis_version:8.0.2",
@@ -80,12 +68,12 @@ static void lose(
     teardown();
     setup();
     struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
-    say(7001,
+    fake_cluster_say(model, 7001,
         scratch_printf("%s\r\nmaster_repl_offset:100\r\ndb0:keys=%d,expires=0\r\n", server, ALL));
-    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
-    set_saving(7004, "", "no");
+    fake_cluster_say(model, 7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    fake_cluster_set_saving(model, 7004, "", "no");
     if (watched)
-        set_saving(7001, disk->save, disk->appendonly);
+        fake_cluster_set_saving(model, 7001, disk->save, disk->appendonly);
     else
         primary->figures = (struct model_figures){ 0 };
     primary->figures_at = watched ? primary->figures_at : 0;
@@ -193,15 +181,16 @@ static const char *advice_for_shard(const struct disk *disk, const struct replic
 {
     teardown();
     setup();
-    say(7001, "master_replid:own\r\nmaster_repl_offset:100\r\ndb0:keys=5461,expires=0\r\n");
-    set_saving(7001, disk->save, disk->appendonly);
+    fake_cluster_say(
+        model, 7001, "master_replid:own\r\nmaster_repl_offset:100\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_set_saving(model, 7001, disk->save, disk->appendonly);
     for (int r = 0; r < 2; r++) {
-        say(7004 + r,
+        fake_cluster_say(model, 7004 + r,
             scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:%s\r\n"
                            "master_link_down_since_seconds:%d\r\nslave_repl_offset:%d\r\n"
                            "db0:keys=%d,expires=0\r\n",
                 states[r]->replid, states[r]->down_for, states[r]->offset, states[r]->keys));
-        set_saving(7004 + r, "", "yes");
+        fake_cluster_set_saving(model, 7004 + r, "", "yes");
         if (states[r]->contact != MODEL_ANSWERED)
             fake_cluster_silence(model, 7004 + r);
     }
@@ -297,9 +286,9 @@ Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
 /* Nothing else has the keys, so `fix` needs no permission to lose any. */
 Test(console_recovery, fix_lets_the_only_copy_take_over)
 {
-    set_saving(7001, "", "no");
-    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
-    set_saving(7004, "", "no");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_say(model, 7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    fake_cluster_set_saving(model, 7004, "", "no");
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7002);
     fake_cluster_silence(model, 7001);
@@ -318,7 +307,7 @@ Test(console_recovery, fix_lets_the_only_copy_take_over)
 
 Test(console_recovery, a_replica_without_data_takes_over_only_if_the_loss_is_accepted)
 {
-    set_saving(7001, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "yes");
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7001);
     set_replica(0, "master_link_down_since_seconds:-1");
@@ -347,16 +336,17 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
                                        "master_link_down_since_seconds:20\r\nmaster_replid:%s\r\n"
                                        "slave_repl_offset:%d\r\ndb0:keys=5461,expires=0\r\n";
     int primary = fake_cluster_find(model, 7001);
-    set_saving(7001, "", "no");
-    say(7002, "role:master\r\nmaster_replid:other\r\nmaster_repl_offset:9000\r\n");
-    say(7004, scratch_printf(replica, "own", 99));
-    say(7005, scratch_printf(replica, "other", 9000));
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_say(
+        model, 7002, "role:master\r\nmaster_replid:other\r\nmaster_repl_offset:9000\r\n");
+    fake_cluster_say(model, 7004, scratch_printf(replica, "own", 99));
+    fake_cluster_say(model, 7005, scratch_printf(replica, "other", 9000));
     fake_cluster_silence(model, 7001);
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     cr_expect_eq(recovery.replica, fake_cluster_find(model, 7004));
     cr_expect_eq(recovery.copy, RECOVERY_FULL_COPY);
 
-    say(7004, scratch_printf(replica, "other", 9001));
+    fake_cluster_say(model, 7004, scratch_printf(replica, "other", 9001));
     recovery = recovery_find(model, primary, MODEL_NOBODY);
     cr_expect_eq(recovery.copy, RECOVERY_NO_COPY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
@@ -368,11 +358,12 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
 static void lose_after_a_move(const char *primary, const char *former)
 {
     struct model_node *node = model->nodes[fake_cluster_find(model, 7005)];
-    say(7001, primary);
-    say(7002, "role:master\r\nmaster_replid:other\r\ndb0:keys=5461,expires=0\r\n");
-    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
-    set_saving(7001, "", "no");
-    set_saving(7004, "", "no");
+    fake_cluster_say(model, 7001, primary);
+    fake_cluster_say(
+        model, 7002, "role:master\r\nmaster_replid:other\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_say(model, 7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_set_saving(model, 7004, "", "no");
     set_replica(ALL, former);
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7001);
@@ -439,8 +430,8 @@ Test(console_recovery, a_former_primary_may_have_the_keys)
 
 Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_nothing)
 {
-    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
-    set_saving(7004, "", "no");
+    fake_cluster_say(model, 7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    fake_cluster_set_saving(model, 7004, "", "no");
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7001);
     set_replica(OLD, "master_link_down_since_seconds:900");
@@ -449,7 +440,7 @@ Test(console_recovery, a_replica_that_hangs_keeps_its_keys_although_it_saves_not
     cr_expect_not_null(strstr(advice, "run SAVE on 7005"), "%s", advice);
     advice = advice_after(MODEL_NO_CONNECTION);
     cr_expect_not_null(strstr(advice, "don't kill 7004"), "%s", advice);
-    set_saving(7001, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "yes");
     advice = advice_after(MODEL_NO_ANSWER);
     cr_expect(
         strstr(advice, "start 7001 again with appendonly yes") && strstr(advice, "don't kill 7004"),
@@ -472,8 +463,8 @@ Test(console_recovery, an_empty_replica_that_is_behind_has_no_copy)
 
 Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node_answers)
 {
-    set_saving(7001, "", "no");
-    set_saving(7005, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_set_saving(model, 7005, "", "yes");
     for (int port = 7001; port <= 7005; port++)
         fake_cluster_silence(model, port);
     const char *advice = fake_cluster_finding(model, "no-answer")->advice;
@@ -481,7 +472,7 @@ Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node
         strstr(advice,
             "start 7005 again with appendonly yes and let it take over before you start 7001"),
         "%s", advice);
-    set_saving(7001, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "yes");
     fake_cluster_update(model);
     advice = fake_cluster_finding(model, "no-answer")->advice;
     cr_expect_not_null(strstr(advice, "start the nodes, but first copy the files"), "%s", advice);
@@ -490,16 +481,17 @@ Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node
 /* Gives 7001 these fields of INFO persistence, and returns what it would load after a restart. */
 static enum recovery_disk say_aof(int enabled, int base_size, int rewriting, const char *status)
 {
-    say(7001, scratch_printf("aof_enabled:%d\r\naof_base_size:%d\r\naof_rewrite_in_progress:%d\r\n"
-                             "aof_last_bgrewrite_status:%s\r\ndb0:keys=%d,expires=0\r\n",
-                  enabled, base_size, rewriting, status, ALL));
+    fake_cluster_say(model, 7001,
+        scratch_printf("aof_enabled:%d\r\naof_base_size:%d\r\naof_rewrite_in_progress:%d\r\n"
+                       "aof_last_bgrewrite_status:%s\r\ndb0:keys=%d,expires=0\r\n",
+            enabled, base_size, rewriting, status, ALL));
     fake_cluster_update(model);
     return recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).disk;
 }
 
 Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
 {
-    set_saving(7001, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "yes");
     say_aof(0, 0, 0, "ok");
     cr_expect_eq(say_aof(1, 0, 1, "ok"), RECOVERY_DISK_EMPTY);
     cr_expect_not_null(fake_cluster_finding(model, "nothing-saved"));
@@ -510,7 +502,7 @@ Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
     cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
     cr_expect_eq(say_aof(1, 500, 1, "err"), RECOVERY_DISK_FULL, "a later rewrite does no harm");
 
-    set_saving(7001, "3600 1", "yes");
+    fake_cluster_set_saving(model, 7001, "3600 1", "yes");
     say_aof(0, 500, 0, "ok");
     for (int poll = 0; poll < 2; poll++)
         cr_expect_eq(say_aof(1, 500, 1, "ok"), RECOVERY_DISK_OLD, "the size is of an old file");
@@ -522,7 +514,7 @@ Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
 /* Redis and Valkey report a base size of 0 for the file that they create at their first start. */
 Test(console_recovery, an_append_only_file_without_a_base_size_may_be_complete)
 {
-    set_saving(7001, "", "yes");
+    fake_cluster_set_saving(model, 7001, "", "yes");
     cr_expect_eq(say_aof(1, 0, 1, "ok"), RECOVERY_DISK_UNKNOWN);
     cr_expect_not_null(strstr(fake_cluster_finding(model, "nothing-saved")->text, "may lose"));
     struct finding_text start = recovery_describe_start(model, fake_cluster_find(model, 7001));
@@ -557,11 +549,11 @@ Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is
                                     "db0:keys=4000,expires=0\r\n";
     int replica = fake_cluster_find(model, 7005);
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-    say(7001, scratch_printf(back, 50, 15));
+    fake_cluster_say(model, 7001, scratch_printf(back, 50, 15));
     cr_expect(recovery_is_last_copy(model, replica), "an old RDB file");
-    say(7001, scratch_printf(back, 100, 15));
+    fake_cluster_say(model, 7001, scratch_printf(back, 100, 15));
     cr_expect_not(recovery_is_last_copy(model, replica), "clients have deleted the other keys");
-    say(7001, scratch_printf(back, 50, 900));
+    fake_cluster_say(model, 7001, scratch_printf(back, 50, 900));
     cr_expect_not(recovery_is_last_copy(model, replica), "it was elected, not restarted");
     set_replica(ALL,
         "master_link_failure:the primary has restarted without writes that this "
@@ -576,7 +568,7 @@ Test(console_recovery, no_slots_move_from_or_to_a_primary_whose_replica_is_the_l
     struct error error;
     int empty = fake_cluster_find(model, 7001), other = fake_cluster_find(model, 7002);
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-    say(7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
     struct plan_reshard_request request = { &empty, 1, other, .slots = 1 };
     expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, reason);
     request = (struct plan_reshard_request){ &other, 1, empty, .slots = 1 };
@@ -591,9 +583,9 @@ Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
                                     "rdb_last_load_keys_loaded:%d\r\ndb0:keys=9000,expires=0\r\n";
     int replica = fake_cluster_find(model, 7005);
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-    say(7001, scratch_printf(back, FILE_KEYS));
+    fake_cluster_say(model, 7001, scratch_printf(back, FILE_KEYS));
     cr_expect(recovery_is_last_copy(model, replica));
-    say(7001, scratch_printf(back, ALL));
+    fake_cluster_say(model, 7001, scratch_printf(back, ALL));
     cr_expect(recovery_is_last_copy(model, replica), "the file lacks 50 bytes");
     struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7001)]->figures;
     figures->offset = 5000; /* clients have written, or keys have expired */
@@ -631,10 +623,11 @@ Test(console_recovery, a_replica_that_may_have_more_is_saved_before_it_is_reconn
     setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("requirepass"),
         BYTES("new"));
     for (size_t p = 0; p < sizeof primaries / sizeof *primaries; p++) {
-        say(7001, scratch_printf("master_replid:%s\r\nmaster_replid2:%s\r\nmaster_repl_offset:%"
-                                 "d\r\nsecond_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n",
-                      primaries[p].replid, primaries[p].replid2, primaries[p].offset,
-                      primaries[p].offset + 1, primaries[p].keys));
+        fake_cluster_say(model, 7001,
+            scratch_printf("master_replid:%s\r\nmaster_replid2:%s\r\nmaster_repl_offset:%"
+                           "d\r\nsecond_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n",
+                primaries[p].replid, primaries[p].replid2, primaries[p].offset,
+                primaries[p].offset + 1, primaries[p].keys));
         fake_cluster_update(model);
         const struct finding *finding = fake_cluster_finding(model, "replica-not-connected");
         cr_expect_eq(strstr(finding->advice, "first run SAVE on 7005") != NULL, primaries[p].saves,
@@ -659,14 +652,14 @@ Test(console_recovery, no_other_advice_reconnects_such_a_replica_without_a_backu
     setting_keep(&replica->settings, BYTES("masterauth"), BYTES("stale"));
     setting_keep(&primary->settings, BYTES("masterauth"), BYTES("new"));
     for (int restarted = 0; restarted < 2; restarted++) {
-        say(7001, scratch_printf(info, restarted ? "new" : "old", ALL));
+        fake_cluster_say(model, 7001, scratch_printf(info, restarted ? "new" : "old", ALL));
         fake_cluster_update(model);
         expect_backup_first("settings-differ", restarted);
         expect_backup_first("clients-nearly-full", restarted);
         cr_expect_eq(fake_cluster_finding(model, "clients-nearly-full")->repair,
             restarted ? REPAIR_NONE : REPAIR_MAXCLIENTS);
     }
-    say(7001, scratch_printf(info, "old", ALL));
+    fake_cluster_say(model, 7001, scratch_printf(info, "old", ALL));
     primary->contact = MODEL_CLIENTS_FULL; /* so it may have been restarted since */
     findings_update(model, model->merged_at, model->merged_wall);
     expect_backup_first("clients-nearly-full", true);
@@ -699,11 +692,11 @@ static void lose_majority(int down_for_7005, int down_for_7004)
         ((struct model_view_node *)(uintptr_t)line->node)->primary =
             model->nodes[fake_cluster_find(model, 7002)]->id;
     }
-    say(7005, scratch_printf(link, down_for_7005));
-    say(7004, scratch_printf(link, down_for_7004));
+    fake_cluster_say(model, 7005, scratch_printf(link, down_for_7005));
+    fake_cluster_say(model, 7004, scratch_printf(link, down_for_7004));
     fake_cluster_update(model);
     for (int port = 7001; port <= 7002; port++) {
-        set_saving(port, "", "yes");
+        fake_cluster_set_saving(model, port, "", "yes");
         fake_cluster_silence(model, port);
     }
 }
@@ -919,7 +912,7 @@ Test(console_recovery, the_files_of_valkey_are_copied_before_it_is_started)
 Test(console_recovery, evictions_need_consent_if_the_primary_came_back_empty)
 {
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-    say(7001, "master_replid:new\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\n");
     fake_cluster_silence(model, 7004);
     expect_evictions_to_need_consent();
 }
@@ -928,7 +921,7 @@ Test(console_recovery, a_replica_with_room_succeeds_a_lost_primary)
 {
     const int ports[] = { 7004, 7005 };
     for (int i = 0; i < 2; i++)
-        say(ports[i],
+        fake_cluster_say(model, ports[i],
             "role:slave\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:0\r\n"
             "slave_repl_offset:99\r\ndb0:keys=5461,expires=0\r\n");
     fake_cluster_silence(model, 7001);
@@ -945,8 +938,9 @@ Test(console_recovery, keys_go_only_to_nodes_that_have_their_database)
     struct plan plan;
     struct error error;
     struct plan_reshard_request reshard = { .to = fake_cluster_find(model, 7002), .slots = 100 };
-    say(7001, "master_repl_offset:100\r\ndb0:keys=5460,expires=0\r\ndb3:keys=1,expires=0\r\n");
-    say(7002, "redis_version:7.0.15\r\n");
+    fake_cluster_say(model, 7001,
+        "master_repl_offset:100\r\ndb0:keys=5460,expires=0\r\ndb3:keys=1,expires=0\r\n");
+    fake_cluster_say(model, 7002, "redis_version:7.0.15\r\n");
     expect_plan_refused(plan_reshard(model, &reshard, &plan, &error), &error,
         "7001 has keys in database 3, which 7002 doesn't have");
     struct model_settings *settings = &model->nodes[fake_cluster_find(model, 7005)]->settings;
@@ -976,8 +970,8 @@ Test(console_recovery, a_failover_warns_of_a_primary_that_may_exit, VARIANT_TEST
 {
     struct plan plan;
     struct error error;
-    say(7002, "valkey_version:9.1.0\r\nrdb_last_bgsave_status:err\r\n");
-    say(7003, "slotd_version:0.1.0\r\nrdb_last_bgsave_status:err\r\n");
+    fake_cluster_say(model, 7002, "valkey_version:9.1.0\r\nrdb_last_bgsave_status:err\r\n");
+    fake_cluster_say(model, 7003, "slotd_version:0.1.0\r\nrdb_last_bgsave_status:err\r\n");
     cr_assert(
         plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
         "%s", error.text);
@@ -1008,9 +1002,9 @@ Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
         expect_guard(request, NULL);
         expect_guard((struct guard_request){ action, 7001, 7002 }, "has 5461 slots");
         set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-        say(7001, "master_replid:new\r\n");
+        fake_cluster_say(model, 7001, "master_replid:new\r\n");
         expect_guard(request, "its primary 7001 has only 0");
-        say(7001, "master_replid:new\r\nloading:1\r\n");
+        fake_cluster_say(model, 7001, "master_replid:new\r\nloading:1\r\n");
         expect_guard(request, "still loading");
         fake_cluster_silence(model, 7001);
         expect_guard(request, "may have the only copy");
@@ -1034,22 +1028,23 @@ Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_its_wri
     struct guard_request request = { GUARD_OVERWRITE, 7006, 7001 };
     fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
     fake_cluster_update(model);
-    set_saving(7006, "", "yes");
+    fake_cluster_set_saving(model, 7006, "", "yes");
     static const char *const promoted = "master_replid2:%s\r\nsecond_repl_offset:%d\r\n"
                                         "master_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n";
-    say(7006, "loaded_replid:old\r\nloaded_offset:500\r\nmaster_repl_offset:500\r\n"
-              "db0:keys=5461,expires=0\r\n");
-    say(7001, scratch_printf(promoted, "old", 501));
+    fake_cluster_say(model, 7006,
+        "loaded_replid:old\r\nloaded_offset:500\r\nmaster_repl_offset:500\r\n"
+        "db0:keys=5461,expires=0\r\n");
+    fake_cluster_say(model, 7001, scratch_printf(promoted, "old", 501));
     expect_guard(request, NULL);
-    say(7001, scratch_printf(promoted, "other", 501));
+    fake_cluster_say(model, 7001, scratch_printf(promoted, "other", 501));
     expect_guard(request, "add --accept-loss");
-    say(7001, scratch_printf(promoted, "old", 101));
+    fake_cluster_say(model, 7001, scratch_printf(promoted, "old", 101));
     expect_guard(request, "add --accept-loss");
     request.accepts_loss = true;
     expect_guard(request, NULL);
-    say(7006, "db0:keys=5462,expires=0\r\n");
+    fake_cluster_say(model, 7006, "db0:keys=5462,expires=0\r\n");
     expect_guard(request, "7006 has 5,462 keys, which may be newer than the 5,461 of 7001");
-    say(7001, "db0:keys=6000,expires=1000\r\n");
+    fake_cluster_say(model, 7001, "db0:keys=6000,expires=1000\r\n");
     expect_guard(request, "may be newer");
     fake_cluster_silence(model, 7001);
     expect_guard(request, "isn't ready");
@@ -1076,11 +1071,12 @@ Test(console_recovery, a_restarted_replica_is_preferred_to_an_outdated_one)
                                          "master_link_down_since_seconds:-1\r\nmaster_replid:%s\r\n"
                                          "slave_repl_offset:%d\r\ndb0:keys=5461,expires=0\r\n";
     int primary = fake_cluster_find(model, 7001);
-    set_saving(7001, "", "no");
+    fake_cluster_set_saving(model, 7001, "", "no");
     fake_cluster_silence(model, 7001);
     set_replica(OLD, "master_replid:old\r\nmaster_link_down_since_seconds:900");
     for (int from_rdb = 0; from_rdb <= 1; from_rdb++) {
-        say(7004, scratch_printf(restarted, from_rdb ? "old" : "new", from_rdb ? 500 : 0));
+        fake_cluster_say(
+            model, 7004, scratch_printf(restarted, from_rdb ? "old" : "new", from_rdb ? 500 : 0));
         findings_update(model, model->merged_at, model->merged_wall);
         const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
         cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
@@ -1096,31 +1092,31 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     static const char *const back = "master_replid:new\r\nuptime_in_seconds:%d\r\n"
                                     "rdb_last_load_keys_loaded:0\r\ndb0:keys=%d,expires=0\r\n";
     struct guard_request login = { GUARD_OVERWRITE, 7005, 7001 };
-    set_saving(7001, "", "no");
+    fake_cluster_set_saving(model, 7001, "", "no");
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
     model->nodes[fake_cluster_find(model, 7005)]->figures.expires = ALL;
-    say(7001, scratch_printf(back, 900, 0));
+    fake_cluster_say(model, 7001, scratch_printf(back, 900, 0));
     expect_guard(login, "may have writes"); /* but is no last copy: they may have expired */
-    say(7001, scratch_printf(back, 15, 0));
+    fake_cluster_say(model, 7001, scratch_printf(back, 15, 0));
     expect_guard(login, "has only 0");
-    say(7001, scratch_printf(back, 15, FILE_KEYS));
+    fake_cluster_say(model, 7001, scratch_printf(back, 15, FILE_KEYS));
     expect_guard(login, "has only 4,000");
-    say(7001, scratch_printf(back, 15, 2 * ALL));
+    fake_cluster_say(model, 7001, scratch_printf(back, 15, 2 * ALL));
     expect_guard(login, "7001 has lost writes in a restart, although it now has 10,922");
-    say(7001, scratch_printf(back, 22, 2 * ALL));
+    fake_cluster_say(model, 7001, scratch_printf(back, 22, 2 * ALL));
     expect_guard(login, "7001 may have lost writes in a restart");
-    say(7001, scratch_printf(back, 900, 2 * ALL));
+    fake_cluster_say(model, 7001, scratch_printf(back, 900, 2 * ALL));
     expect_guard(login, "may have writes"); /* it hasn't been restarted since they were connected */
-    say(7001, scratch_printf(back, 15, FILE_KEYS));
-    set_saving(7001, "", "yes");
+    fake_cluster_say(model, 7001, scratch_printf(back, 15, FILE_KEYS));
+    fake_cluster_set_saving(model, 7001, "", "yes");
     expect_guard(login, "may have writes");
     expect_guard((struct guard_request){ GUARD_DISCARD, 7005, 7001 }, "may have writes");
     struct slot_set all = model->nodes[fake_cluster_find(model, 7001)]->slots;
     expect_guard(
         (struct guard_request){ GUARD_MOVE, 7002, 7001, .leaving = &all }, "may have writes");
-    say(7004, "role:slave\r\nmaster_link_status:up\r\n");
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\n");
     expect_guard((struct guard_request){ GUARD_HAND_OVER, 7004, 7001 }, "may have writes");
-    say(7001, "master_replid:old\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_say(model, 7001, "master_replid:old\r\ndb0:keys=5461,expires=0\r\n");
     expect_guard(login, NULL);
 }
 
@@ -1132,17 +1128,17 @@ Test(console_recovery, a_returning_node_keeps_writes_that_its_successor_never_go
     struct guard_request request = { GUARD_OVERWRITE, 7006, 7001 };
     fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
     fake_cluster_update(model);
-    say(7006, scratch_printf(info, 501, 500, FILE_KEYS));
-    say(7001, scratch_printf(info, 101, 9000, ALL));
+    fake_cluster_say(model, 7006, scratch_printf(info, 501, 500, FILE_KEYS));
+    fake_cluster_say(model, 7001, scratch_printf(info, 101, 9000, ALL));
     expect_guard(request, "7006 has 4,000 keys, which may be newer");
-    say(7001, scratch_printf(info, 501, 9000, ALL));
+    fake_cluster_say(model, 7001, scratch_printf(info, 501, 9000, ALL));
     expect_guard(request, NULL);
 }
 
 Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_more)
 {
     int primary = fake_cluster_find(model, 7001);
-    set_saving(7004, "", "yes");
+    fake_cluster_set_saving(model, 7004, "", "yes");
     fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7001);
     set_replica(OLD, "master_link_down_since_seconds:900");
@@ -1153,7 +1149,7 @@ Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_mo
 
     /* 7005 has copied the empty node that has the address of 7001 now. */
     model->nodes[primary]->address.port = 0;
-    say(7005, "role:slave\r\nmaster_link_status:up\r\n");
+    fake_cluster_say(model, 7005, "role:slave\r\nmaster_link_status:up\r\n");
     model->nodes[primary]->figures.keys = 0;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_NO_COPY);
 }
@@ -1184,7 +1180,8 @@ Test(console_recovery, a_node_in_an_empty_directory_replaces_its_old_id_only_wit
         fake_cluster_add_empty(model, 8, address.ip, address.port);
         fake_cluster_update(model);
         int old = fake_cluster_find(model, 7001);
-        say(7005, scratch_printf("%s\r\nrole:slave\r\n%s", servers[1], cases[c].info));
+        fake_cluster_say(
+            model, 7005, scratch_printf("%s\r\nrole:slave\r\n%s", servers[1], cases[c].info));
         model->nodes[old]->address.port = 0;
         if (cases[c].seen > 0)
             model->nodes[old]->last_seen =
@@ -1214,10 +1211,11 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
         setup();
         int replica = fake_cluster_find(model, 7005);
         struct model_node *lost = model->nodes[fake_cluster_find(model, 7004)];
-        set_saving(7001, "", "no");
-        say(7001, "db0:keys=3000,expires=0\r\n");
-        say(7004, "role:slave\r\nmaster_replid:a\r\nslave_repl_offset:500\r\n"
-                  "db0:keys=5461,expires=0\r\n");
+        fake_cluster_set_saving(model, 7001, "", "no");
+        fake_cluster_say(model, 7001, "db0:keys=3000,expires=0\r\n");
+        fake_cluster_say(model, 7004,
+            "role:slave\r\nmaster_replid:a\r\nslave_repl_offset:500\r\n"
+            "db0:keys=5461,expires=0\r\n");
         if (!watched) {
             lost->figures = (struct model_figures){ 0 };
             lost->figures_at = 0;
@@ -1251,10 +1249,11 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
 /* A replica of the history "a", whose connection ended with its primary. */
 static void set_offset(int port, int offset, int keys)
 {
-    say(port, scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:a\r\n"
-                             "master_link_down_since_seconds:20\r\nslave_repl_offset:%d\r\n"
-                             "db0:keys=%d,expires=0\r\n",
-                  offset, keys));
+    fake_cluster_say(model, port,
+        scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:a\r\n"
+                       "master_link_down_since_seconds:20\r\nslave_repl_offset:%d\r\n"
+                       "db0:keys=%d,expires=0\r\n",
+            offset, keys));
 }
 
 /* 7001 was last seen at offset 100 of that history. 7005 is its only replica with data. */
@@ -1287,7 +1286,7 @@ Test(console_recovery, a_replica_that_is_behind_its_primary_has_an_old_copy)
 Test(console_recovery, a_replica_is_not_promoted_past_one_that_is_ahead)
 {
     int primary = fake_cluster_find(model, 7001), behind = fake_cluster_find(model, 7005);
-    set_saving(7001, "", "no");
+    fake_cluster_set_saving(model, 7001, "", "no");
     fake_cluster_silence(model, 7001);
     set_offset(7004, 500, ALL);
     set_offset(7005, 400, ALL);
@@ -1299,7 +1298,7 @@ Test(console_recovery, a_replica_is_not_promoted_past_one_that_is_ahead)
     expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, NULL);
 
     /* 7004 has loaded its append-only file, so the offsets can't be compared. */
-    say(7004, "role:slave\r\nmaster_replid:b\r\ndb0:keys=6000,expires=0\r\n");
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_replid:b\r\ndb0:keys=6000,expires=0\r\n");
     struct recovery recovery = recovery_find(model, primary, behind);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     cr_expect_not(recovery.is_harmless);
@@ -1363,12 +1362,12 @@ Test(console_recovery, the_files_of_a_replica_are_copied_if_its_primary_may_lack
                                     "db0:keys=%d,expires=0\r\n";
     set_replica(ALL, "master_replid:old");
     fake_cluster_silence(model, 7005);
-    say(7001, scratch_printf(info, "old", 900, 0));
+    fake_cluster_say(model, 7001, scratch_printf(info, "old", 900, 0));
     fake_cluster_update(model);
     cr_expect_str_eq(fake_cluster_finding(model, "node-down")->advice, "start it again");
-    say(7001, scratch_printf(info, "new", 900, 0));
+    fake_cluster_say(model, 7001, scratch_printf(info, "new", 900, 0));
     expect_advice("node-down", "the data of 7001, which lacks most of the keys");
-    say(7001, scratch_printf(info, "new", 1, ALL));
+    fake_cluster_say(model, 7001, scratch_printf(info, "new", 1, ALL));
     expect_advice("node-down", "the data of 7001, which may have been restarted");
     fake_cluster_silence(model, 7001);
     expect_advice("node-down", "the data of 7001, which is down, too");
@@ -1388,10 +1387,10 @@ Test(console_recovery, a_returning_replica_can_take_the_slots_of_a_primary_that_
         bytes_of(scratch_printf(
             "%s 127.0.0.1:7009@17009 myself,master - 0 0 0 connected 7\n", fake_cluster_id(8))),
         model->merged_at, model->merged_wall));
-    say(7009, "db0:keys=300,expires=0\r\n");
+    fake_cluster_say(model, 7009, "db0:keys=300,expires=0\r\n");
     cr_assert_not(plan_rejoin(model, old, &address, true, &plan, &error), "7004 has a copy");
     cr_expect_not_null(strstr(error.text, "recover it first"), "%s", error.text);
-    say(7004, "role:slave\r\nmaster_link_status:down\r\n");
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:down\r\n");
     cr_assert_not(plan_rejoin(model, old, &address, false, &plan, &error));
     cr_expect_not_null(strstr(error.text, "--accept-loss"), "%s", error.text);
     cr_assert(plan_rejoin(model, old, &address, true, &plan, &error), "%s", error.text);
@@ -1402,7 +1401,7 @@ Test(console_recovery, a_returning_replica_can_take_the_slots_of_a_primary_that_
 Test(console_recovery, the_files_of_a_replica_that_hangs_are_copied_if_its_primary_is_empty)
 {
     set_replica(ALL, "master_replid:old");
-    say(7001, "master_replid:new\r\nuptime_in_seconds:900\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:900\r\n");
     fake_cluster_silence(model, 7005);
     model_build_trouble(model, fake_cluster_find(model, 7005), MODEL_NO_ANSWER, "no answer", 1000);
     fake_cluster_update(model);
@@ -1417,317 +1416,13 @@ Test(console_recovery, a_replica_that_has_misplaced_keys_is_not_preferred)
         "master_link_status:down\r\nmaster_link_down_since_seconds:0\r\n%s\r\n";
     fake_cluster_silence(model, 7001);
     for (int good = 7004; good <= 7005; good++) {
-        say(good, scratch_printf(replica, "uptime_in_seconds:900\r\ndb3:keys=200,expires=0"));
-        say(7004 + 7005 - good,
+        fake_cluster_say(model, good,
+            scratch_printf(replica, "uptime_in_seconds:900\r\ndb3:keys=200,expires=0"));
+        fake_cluster_say(model, 7004 + 7005 - good,
             scratch_printf(replica,
                 "uptime_in_seconds:60\r\ndb0:keys=100,expires=0\r\ndb3:keys=201,expires=0"));
         cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).replica,
             fake_cluster_find(model, good));
-    }
-}
-
-/* --- lost keys --- */
-
-static void merge_at(int64_t ms)
-{
-    lost_keys_find(model, ms, 1700000000000 + ms);
-    model->merged_at = ms;
-    model->merged_wall = 1700000000000 + ms;
-    findings_update(model, ms, 1700000000000 + ms);
-}
-
-Test(console_recovery, a_shard_that_came_back_empty_stays_a_problem)
-{
-    const char *full = "run_id:a\r\ndb0:keys=5461,expires=0\r\n", *empty = "run_id:b\r\n";
-    say(7001, full);
-    merge_at(40000);
-    say(7001, "run_id:a\r\n");
-    merge_at(50000);
-    merge_at(60000);
-    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "FLUSHALL");
-    say(7001, full);
-    merge_at(70000);
-    say(7001, empty);
-    merge_at(71000);
-    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "a replica may still take over");
-    merge_at(77000);
-    const struct finding *finding = fake_cluster_finding(model, "keys-lost");
-    cr_assert_not_null(finding);
-    cr_expect_eq(finding->severity, FINDING_PROBLEM);
-    cr_expect(strstr(finding->text, "shard A has lost 5,461 of 5,461 keys: 7001 was restarted "
-                                    "without them") != NULL,
-        "%s", finding->text);
-    say(7001, "run_id:b\r\ndb0:keys=9000,expires=0\r\n");
-    merge_at(90000);
-    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "new keys are no old ones");
-    lost_keys_dismiss(model, 1700000090000);
-    merge_at(91000);
-    cr_expect_null(fake_cluster_finding(model, "keys-lost"));
-}
-
-Test(console_recovery, a_shard_that_is_refilled_at_once_has_lost_its_keys)
-{
-    set_saving(7001, "", "no");
-    say(7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(40000);
-    say(7001, "run_id:b\r\nrdb_last_load_keys_loaded:0\r\ndb0:keys=9000,expires=0\r\n");
-    merge_at(41000);
-    merge_at(47000);
-    const struct finding *finding = fake_cluster_finding(model, "keys-lost");
-    cr_assert_not_null(finding);
-    cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
-}
-
-/* Whether a loss is reported if 7001 restarts with each of these replies to INFO. */
-static bool is_reported(const char *before, const char *first, const char *later)
-{
-    teardown();
-    setup();
-    set_saving(7001, "", "yes");
-    say(7001, scratch_printf("run_id:a\r\n%s\r\n", before));
-    merge_at(40000);
-    model_build_info(model, fake_cluster_find(model, 7001),
-        bytes_of(scratch_printf("run_id:b\r\n%s\r\n", first)), 4000);
-    merge_at(41000);
-    say(7001, scratch_printf("run_id:b\r\n%s\r\n", later != NULL ? later : first));
-    merge_at(47000);
-    return fake_cluster_finding(model, "keys-lost") != NULL;
-}
-
-Test(console_recovery, keys_with_an_expiry_are_lost_unless_they_have_expired)
-{
-    const char *brief = "db0:keys=5461,expires=5461,avg_ttl=1000",
-               *sessions = "db0:keys=5461,expires=5461,avg_ttl=86400000",
-               *old_file = "expired_keys:0\r\nrdb_last_load_keys_expired:5461";
-    cr_expect(is_reported(brief, "expired_keys:0", NULL));
-    cr_expect(is_reported(brief, "expired_keys:100\r\nrdb_last_load_keys_expired:100", NULL));
-    cr_expect_not(is_reported(brief, "expired_keys:5461", NULL));
-    cr_expect_not(is_reported(brief, old_file, NULL));
-    cr_expect(is_reported(sessions, old_file, NULL));
-    cr_expect_not(
-        is_reported(scratch_printf("uptime_in_seconds:100\r\nexpired_keys:500000\r\n%s", sessions),
-            old_file, NULL),
-        "most keys have a short TTL");
-    cr_expect(
-        is_reported("db0:keys=5461,expires=0,avg_ttl=0,subexpiry=5461", "expired_keys:0", NULL));
-    cr_expect_eq(fake_cluster_finding(model, "keys-lost")->severity, FINDING_WARNING);
-}
-
-Test(console_recovery, a_loss_of_few_keys_or_of_their_contents_is_reported)
-{
-    const char *streams = "master_replid:old\r\nmaster_replid2:older\r\nmaster_repl_offset:5000\r\n"
-                          "rdb_changes_since_last_save:9\r\ndb0:keys=6,expires=0",
-               *loaded = "master_replid2:old\r\nsecond_repl_offset:%d\r\ndb0:keys=6,expires=0";
-    cr_expect(is_reported(streams, "", NULL));
-    cr_expect(is_reported(streams, scratch_printf(loaded, 101 + 1), NULL));
-    cr_expect_not(is_reported(streams, scratch_printf(loaded, 5001 - 14), NULL), "a PING");
-    cr_expect(is_reported(streams, scratch_printf(loaded, 5001 - 200 * 14), NULL));
-    cr_expect_not(is_reported(streams, scratch_printf(loaded, 6000), NULL));
-    cr_expect(is_reported(
-        streams, "master_replid2:older\r\nsecond_repl_offset:102\r\ndb0:keys=6,expires=0", NULL));
-    cr_expect_not(is_reported("master_replid:old\r\nmaster_repl_offset:5000\r\nrdb_changes_since_"
-                              "last_save:0\r\ndb0:keys=6,expires=0",
-                      scratch_printf(loaded, 102), NULL),
-        "keys have expired");
-}
-
-Test(console_recovery, new_keys_dont_hide_a_loss_that_was_seen)
-{
-    const char *all = "db0:keys=5461,expires=0";
-    cr_expect(is_reported(all, "db0:keys=3000,expires=0", all));
-}
-
-Test(console_recovery, keys_that_the_successor_has_skipped_are_lost)
-{
-    say(7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(40000);
-    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
-    model->shards[shard].primary = fake_cluster_find(model, 7005);
-    say(7005, "run_id:b\r\nmaster_repl_offset:5018\r\nunexpected_error_replies:9\r\n");
-    merge_at(41000);
-    merge_at(47000);
-    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
-}
-
-/* The replica takes over before the primary has been asked again. */
-Test(console_recovery, keys_deleted_just_before_a_failover_are_not_lost)
-{
-    say(7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(40000);
-    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
-    model->shards[shard].primary = fake_cluster_find(model, 7005);
-    say(7005, "run_id:b\r\nmaster_repl_offset:5018\r\n");
-    merge_at(41000);
-    merge_at(47000);
-    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "FLUSHALL");
-    say(7005, "run_id:b\r\nmaster_repl_offset:5018\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(50000);
-    model->shards[shard].primary = fake_cluster_find(model, 7001);
-    say(7001, "run_id:c\r\nmaster_repl_offset:14\r\n");
-    merge_at(51000);
-    merge_at(57000);
-    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "it was never synchronized");
-}
-
-/* An earlier slotctl has seen all nodes. Since then, 7001 and its replicas have become empty. */
-static struct model_node *come_back(const char *info)
-{
-    teardown();
-    setup();
-    for (size_t i = 0; i < model->node_count; i++) {
-        struct model_node *node = model->nodes[i];
-        node->last_seen = (struct model_last_seen){ .wall = model->merged_wall - 300000,
-            .run_id = "a",
-            .keys = ALL,
-            .replid = "old",
-            .offset = 100,
-            .first_slot = lost_keys_first_slot(node),
-            .slots = node->slot_count };
-    }
-    say(7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
-    say(7004, "role:slave\r\n");
-    say(7005, "role:slave\r\n");
-    set_saving(7001, "", "no");
-    return model->nodes[fake_cluster_find(model, 7001)];
-}
-
-static enum lost_keys_result compare(struct model_event *loss)
-{
-    return lost_keys_compare(
-        model, fake_cluster_find(model, 7001), model->log.losses, model->log.loss_count, loss);
-}
-
-Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
-{
-    const char *restarted = "run_id:b\r\nrdb_last_load_keys_loaded:0";
-    struct model_event loss;
-    come_back(restarted);
-    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(
-        strstr(loss.text, "shard A has lost 5,461 of 5,461 keys, unless"), "%s", loss.text);
-    model_log_copy(&model->log, &loss);
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it is known");
-    come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL");
-    come_back("run_id:b\r\nrdb_last_load_keys_loaded:5461");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
-    come_back(restarted);
-    say(7002, "run_id:a\r\n");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL on all primaries before a restart");
-    come_back(restarted);
-    set_saving(7001, "3600 1", "no");
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "its RDB file is gone");
-    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:119");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it has saved the result of FLUSHALL");
-    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=9,expires=0");
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "an old RDB file");
-    cr_expect_eq(loss.severity, MODEL_BAD, "%s", loss.text);
-    come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
-    say(7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "clients have written new keys");
-    cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
-    come_back(restarted)->last_seen.expires = ALL;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
-    come_back(restarted);
-    say(7002, "run_id:a\r\ndb0:keys=2000,expires=0\r\n");
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "another shard has only shrunk");
-    struct model_node *heir = come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
-    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
-    heir->last_seen.slots = 0;
-    say(7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, a restart and new keys");
-    come_back(restarted);
-    model->open = 1;
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a slot is open");
-    heir = come_back(
-        "run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0");
-    heir->last_seen.unsaved_changes = 1;
-    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
-    heir->last_seen.slots = 0;
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, and a restart from an old file");
-    come_back(restarted)->last_seen.keys = 6;
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
-    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
-        ->last_seen.unsaved_changes = 1;
-    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "an older RDB file") != NULL);
-    for (int minutes = 10; minutes <= 1000; minutes *= 100) {
-        struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
-        node->last_seen.expires = ALL;
-        node->last_seen.average_ttl = minutes * 60000L;
-        cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
-    }
-    come_back(restarted)->last_seen.slots++;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
-    come_back(restarted);
-    set_replica(ALL, "master_link_down_since_seconds:1");
-    cr_expect_eq(compare(&loss), LOST_KEYS_UNDECIDED, "a replica may still take over");
-}
-
-/* 7004 was the primary when it was last seen, and 7001 has taken over. */
-static void take_over(const char *info)
-{
-    struct model_node *successor = come_back(info);
-    model->nodes[fake_cluster_find(model, 7004)]->last_seen = successor->last_seen;
-    successor->last_seen = (struct model_last_seen){ 0 };
-    say(7004, "run_id:c\r\nrole:slave\r\n");
-}
-
-Test(console_recovery, keys_from_an_append_only_file_that_was_disabled_are_not_lost, VARIANT_TEST)
-{
-    static const char info[] = "run_id:b\r\nrdb_last_load_keys_loaded:0\r\n%s\r\n"
-                               "db0:keys=5461,expires=0";
-    struct model_event loss;
-    come_back(scratch_printf(info, "slotd_version:0.1.0\r\nloaded_offset:90000"));
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
-    come_back(scratch_printf(info, "redis_version:7.0.15"))->last_seen.saving = MODEL_SAVES_AOF;
-    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(strstr(loss.text, "unless they were loaded"), "%s", loss.text);
-}
-
-Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
-{
-    struct model_event loss;
-    take_over("run_id:b\r\nuptime_in_seconds:1000");
-    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(strstr(loss.text, "7001 took over without them"), "%s", loss.text);
-    take_over("run_id:b");
-    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(strstr(loss.text, "7001 took over or was restarted"), "%s", loss.text);
-    take_over("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:101");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL before or after a failover");
-    take_over("run_id:b");
-    model->nodes[fake_cluster_find(model, 7001)]->last_seen =
-        (struct model_last_seen){ .wall = 1, .slots = 1 };
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "it had other slots before 7004 replaced it");
-    take_over("run_id:b\r\nloading:1");
-    cr_expect_eq(lost_keys_compare(model, fake_cluster_find(model, 7004), NULL, 0, &loss),
-        LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
-}
-
-/* slotctl first ran while 7001 was down, or last saw it when it had no keys yet. */
-static void come_back_unseen(const char *info, bool seen_empty)
-{
-    struct model_node *primary = come_back(info),
-                      *replica = model->nodes[fake_cluster_find(model, 7004)];
-    replica->last_seen = primary->last_seen;
-    replica->last_seen.is_replica = true;
-    primary->last_seen.wall--;
-    primary->last_seen.keys = 0;
-    if (!seen_empty)
-        primary->last_seen = (struct model_last_seen){ 0 };
-}
-
-Test(console_recovery, the_keys_of_a_primary_that_was_down_are_counted_on_its_replica)
-{
-    struct model_event loss;
-    for (int seen_empty = 0; seen_empty < 2; seen_empty++) {
-        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:0", seen_empty);
-        cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-        cr_expect_not_null(strstr(loss.text, "7001 was restarted without"), "%s", loss.text);
-        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:5461", seen_empty);
-        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
-        come_back_unseen("run_id:b\r\nmaster_replid:old", seen_empty);
-        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a network fault");
     }
 }
 
@@ -1764,29 +1459,6 @@ Test(console_recovery, what_was_last_seen_is_shown_but_decides_nothing)
         strstr(fake_cluster_finding(model, "last-seen")->text, "ago at 127.0.0.1:7001:"));
 }
 
-Test(console_recovery, keys_that_nobody_saves_are_a_warning)
-{
-    fake_cluster_silence(model, 7004);
-    fake_cluster_silence(model, 7005);
-    set_saving(7001, "", "no");
-    fake_cluster_update(model);
-    const struct finding *finding = fake_cluster_finding(model, "nothing-saved");
-    cr_assert_not_null(finding);
-    cr_expect_eq(finding->severity, FINDING_WARNING);
-    cr_expect_not_null(strstr(finding->advice, "--rewrite"), "%s", finding->advice);
-    say(7001, "config_file:\r\ndb0:keys=5,expires=0\r\n");
-    fake_cluster_update(model);
-    finding = fake_cluster_finding(model, "nothing-saved");
-    cr_expect_not_null(strstr(finding->advice, "add --appendonly yes"), "%s", finding->advice);
-    setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("maxmemory-policy"),
-        BYTES("allkeys-lru"));
-    fake_cluster_update(model);
-    cr_expect_eq(fake_cluster_finding(model, "nothing-saved")->severity, FINDING_NOTE);
-    set_saving(7001, "", "yes");
-    fake_cluster_update(model);
-    cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
-}
-
 /* --- a primary that is importing its first slot --- */
 
 static void import_first_slot(void)
@@ -1802,7 +1474,7 @@ Test(console_recovery, a_lost_target_without_slots_is_not_just_started_again)
     struct plan plan;
     struct error error;
     import_first_slot();
-    set_saving(7001, "", "no");
+    fake_cluster_set_saving(model, 7001, "", "no");
     fake_cluster_silence(model, 7001);
     const struct finding *finding = fake_cluster_finding(model, "node-down");
     cr_assert_not_null(finding);
@@ -1832,8 +1504,8 @@ Test(console_recovery, a_lost_target_with_empty_replicas_can_be_given_up)
         struct plan plan;
         struct error error;
         import_first_slot();
-        say(7001, "master_repl_offset:100\r\n");
-        say(7004, "role:slave\r\nmaster_link_status:down\r\n");
+        fake_cluster_say(model, 7001, "master_repl_offset:100\r\n");
+        fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:down\r\n");
         set_replica(0, connected ? "master_link_down_since_seconds:1" : "");
         fake_cluster_silence(model, 7001);
         int replica = fake_cluster_find(model, 7005);
@@ -1855,7 +1527,7 @@ Test(console_recovery, the_keys_of_a_shard_without_open_slots_are_saved_but_not_
     teardown();
     model = model_build_new();
     fake_cluster_create(model, "", "0-5460 10923-16383");
-    say(7001, "valkey_version:9.1.0\r\n");
+    fake_cluster_say(model, 7001, "valkey_version:9.1.0\r\n");
     fake_cluster_silence(model, 7001);
     const char *advice = fake_cluster_finding(model, "node-down")->advice;
     cr_expect_null(strstr(advice, "--takeover"), "%s", advice);
@@ -1873,7 +1545,7 @@ Test(console_recovery, a_replaced_primary_of_redis_or_valkey_may_do_harm_when_it
         teardown();
         model = model_build_new();
         fake_cluster_create(model, "0-5460 10923-16383", "");
-        say(was_seen ? 7003 : 7002, scratch_printf("%s\r\n", servers[server]));
+        fake_cluster_say(model, was_seen ? 7003 : 7002, scratch_printf("%s\r\n", servers[server]));
         if (!was_seen)
             model->nodes[fake_cluster_find(model, 7003)]->figures_at = 0;
         fake_cluster_silence(model, 7003);
@@ -1886,7 +1558,7 @@ Test(console_recovery, a_replaced_primary_of_redis_or_valkey_may_do_harm_when_it
 Test(console_recovery, the_replica_of_a_target_without_slots_can_be_the_last_copy)
 {
     import_first_slot();
-    say(7001, "master_replid:new\r\nuptime_in_seconds:1\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:1\r\n");
     set_replica(ALL, "master_link_down_since_seconds:5\r\nmaster_replid:old");
     cr_expect(recovery_is_last_copy(model, fake_cluster_find(model, 7005)));
 }
@@ -1907,7 +1579,8 @@ static void lose_with_slots(const char *slots_7003, const char *slots_7001)
             fake_cluster_id(0), slots_7001, fake_cluster_id(1), fake_cluster_id(2));
     cr_assert(model_build_view(
         model, fake_cluster_find(model, 7002), bytes_of(view), 1000, 1700000000000));
-    say(7002, "master_replid:b\r\nmaster_replid2:a\r\nsecond_repl_offset:50\r\n");
+    fake_cluster_say(
+        model, 7002, "master_replid:b\r\nmaster_replid2:a\r\nsecond_repl_offset:50\r\n");
     fake_cluster_silence(model, 7003);
 }
 
@@ -1920,7 +1593,7 @@ Test(console_recovery, a_successor_is_named_only_with_evidence)
 {
     lose_with_slots("16383", "0-5460");
     cr_expect(has_successor(), "it has forgotten one slot");
-    say(7002, "master_replid:b\r\nsecond_repl_offset:-1\r\n");
+    fake_cluster_say(model, 7002, "master_replid:b\r\nsecond_repl_offset:-1\r\n");
     cr_expect_not(has_successor(), "it has never been a replica");
 
     lose_with_slots("16383", "0-5460 16383");
@@ -1929,12 +1602,12 @@ Test(console_recovery, a_successor_is_named_only_with_evidence)
     cr_expect(has_successor(), "it has the keys");
 
     lose_with_slots("16383", "0-5460 16383");
-    say(7003, "master_replid:a\r\n");
+    fake_cluster_say(model, 7003, "master_replid:a\r\n");
     fake_cluster_silence(model, 7003);
     cr_expect_not(has_successor(), "it may have been down while 7003 got the slot");
     fake_cluster_say_keys(model, 7002, 16383, 1);
     cr_expect(has_successor(), "it has the keys");
-    say(7003, "master_replid:a\r\nmaster_repl_offset:50\r\n");
+    fake_cluster_say(model, 7003, "master_replid:a\r\nmaster_repl_offset:50\r\n");
     fake_cluster_silence(model, 7003);
     cr_expect_not(has_successor(), "7003 was seen with later writes");
 

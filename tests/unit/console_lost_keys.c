@@ -1,0 +1,361 @@
+/* How the console notices that a shard has lost keys, and warns before it can. No node runs. */
+#include "console/model/lost_keys.h"
+
+#include "console/model/build.h"
+#include "tests/support/choice.h"
+#include "tests/support/fake_cluster.h"
+#include "tests/support/scratch.h"
+#include <criterion/criterion.h>
+
+enum { ALL = 5461 }; /* keys of a shard */
+
+static struct model *model;
+
+static void setup(void)
+{
+    model = model_build_new();
+    fake_cluster_create(model, "0-5460", "10923-16383");
+}
+
+static void teardown(void)
+{
+    model_build_free(model);
+}
+
+TestSuite(console_lost_keys, .init = setup, .fini = teardown);
+
+static void merge_at(int64_t ms)
+{
+    lost_keys_find(model, ms, 1700000000000 + ms);
+    model->merged_at = ms;
+    model->merged_wall = 1700000000000 + ms;
+    findings_update(model, ms, 1700000000000 + ms);
+}
+
+Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
+{
+    const char *full = "run_id:a\r\ndb0:keys=5461,expires=0\r\n", *empty = "run_id:b\r\n";
+    fake_cluster_say(model, 7001, full);
+    merge_at(40000);
+    fake_cluster_say(model, 7001, "run_id:a\r\n");
+    merge_at(50000);
+    merge_at(60000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "FLUSHALL");
+    fake_cluster_say(model, 7001, full);
+    merge_at(70000);
+    fake_cluster_say(model, 7001, empty);
+    merge_at(71000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "a replica may still take over");
+    merge_at(77000);
+    const struct finding *finding = fake_cluster_finding(model, "keys-lost");
+    cr_assert_not_null(finding);
+    cr_expect_eq(finding->severity, FINDING_PROBLEM);
+    cr_expect(strstr(finding->text, "shard A has lost 5,461 of 5,461 keys: 7001 was restarted "
+                                    "without them") != NULL,
+        "%s", finding->text);
+    fake_cluster_say(model, 7001, "run_id:b\r\ndb0:keys=9000,expires=0\r\n");
+    merge_at(90000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "new keys are no old ones");
+    lost_keys_dismiss(model, 1700000090000);
+    merge_at(91000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"));
+}
+
+Test(console_lost_keys, a_shard_that_is_refilled_at_once_has_lost_its_keys)
+{
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_say(model, 7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    fake_cluster_say(
+        model, 7001, "run_id:b\r\nrdb_last_load_keys_loaded:0\r\ndb0:keys=9000,expires=0\r\n");
+    merge_at(41000);
+    merge_at(47000);
+    const struct finding *finding = fake_cluster_finding(model, "keys-lost");
+    cr_assert_not_null(finding);
+    cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
+}
+
+/* Whether a loss is reported if 7001 restarts with each of these replies to INFO. */
+static bool is_reported(const char *before, const char *first, const char *later)
+{
+    teardown();
+    setup();
+    fake_cluster_set_saving(model, 7001, "", "yes");
+    fake_cluster_say(model, 7001, scratch_printf("run_id:a\r\n%s\r\n", before));
+    merge_at(40000);
+    model_build_info(model, fake_cluster_find(model, 7001),
+        bytes_of(scratch_printf("run_id:b\r\n%s\r\n", first)), 4000);
+    merge_at(41000);
+    fake_cluster_say(
+        model, 7001, scratch_printf("run_id:b\r\n%s\r\n", later != NULL ? later : first));
+    merge_at(47000);
+    return fake_cluster_finding(model, "keys-lost") != NULL;
+}
+
+Test(console_lost_keys, keys_with_an_expiry_are_lost_unless_they_have_expired)
+{
+    const char *brief = "db0:keys=5461,expires=5461,avg_ttl=1000",
+               *sessions = "db0:keys=5461,expires=5461,avg_ttl=86400000",
+               *old_file = "expired_keys:0\r\nrdb_last_load_keys_expired:5461";
+    cr_expect(is_reported(brief, "expired_keys:0", NULL));
+    cr_expect(is_reported(brief, "expired_keys:100\r\nrdb_last_load_keys_expired:100", NULL));
+    cr_expect_not(is_reported(brief, "expired_keys:5461", NULL));
+    cr_expect_not(is_reported(brief, old_file, NULL));
+    cr_expect(is_reported(sessions, old_file, NULL));
+    cr_expect_not(
+        is_reported(scratch_printf("uptime_in_seconds:100\r\nexpired_keys:500000\r\n%s", sessions),
+            old_file, NULL),
+        "most keys have a short TTL");
+    cr_expect(
+        is_reported("db0:keys=5461,expires=0,avg_ttl=0,subexpiry=5461", "expired_keys:0", NULL));
+    cr_expect_eq(fake_cluster_finding(model, "keys-lost")->severity, FINDING_WARNING);
+}
+
+Test(console_lost_keys, a_loss_of_few_keys_or_of_their_contents_is_reported)
+{
+    const char *streams = "master_replid:old\r\nmaster_replid2:older\r\nmaster_repl_offset:5000\r\n"
+                          "rdb_changes_since_last_save:9\r\ndb0:keys=6,expires=0",
+               *loaded = "master_replid2:old\r\nsecond_repl_offset:%d\r\ndb0:keys=6,expires=0";
+    cr_expect(is_reported(streams, "", NULL));
+    cr_expect(is_reported(streams, scratch_printf(loaded, 101 + 1), NULL));
+    cr_expect_not(is_reported(streams, scratch_printf(loaded, 5001 - 14), NULL), "a PING");
+    cr_expect(is_reported(streams, scratch_printf(loaded, 5001 - 200 * 14), NULL));
+    cr_expect_not(is_reported(streams, scratch_printf(loaded, 6000), NULL));
+    cr_expect(is_reported(
+        streams, "master_replid2:older\r\nsecond_repl_offset:102\r\ndb0:keys=6,expires=0", NULL));
+    cr_expect_not(is_reported("master_replid:old\r\nmaster_repl_offset:5000\r\nrdb_changes_since_"
+                              "last_save:0\r\ndb0:keys=6,expires=0",
+                      scratch_printf(loaded, 102), NULL),
+        "keys have expired");
+}
+
+Test(console_lost_keys, new_keys_dont_hide_a_loss_that_was_seen)
+{
+    const char *all = "db0:keys=5461,expires=0";
+    cr_expect(is_reported(all, "db0:keys=3000,expires=0", all));
+}
+
+Test(console_lost_keys, keys_that_the_successor_has_skipped_are_lost)
+{
+    fake_cluster_say(
+        model, 7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
+    model->shards[shard].primary = fake_cluster_find(model, 7005);
+    fake_cluster_say(
+        model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\nunexpected_error_replies:9\r\n");
+    merge_at(41000);
+    merge_at(47000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
+}
+
+/* The replica takes over before the primary has been asked again. */
+Test(console_lost_keys, keys_deleted_just_before_a_failover_are_not_lost)
+{
+    fake_cluster_say(
+        model, 7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
+    model->shards[shard].primary = fake_cluster_find(model, 7005);
+    fake_cluster_say(model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\n");
+    merge_at(41000);
+    merge_at(47000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "FLUSHALL");
+    fake_cluster_say(
+        model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(50000);
+    model->shards[shard].primary = fake_cluster_find(model, 7001);
+    fake_cluster_say(model, 7001, "run_id:c\r\nmaster_repl_offset:14\r\n");
+    merge_at(51000);
+    merge_at(57000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "it was never synchronized");
+}
+
+/* An earlier slotctl has seen all nodes. Since then, 7001 and its replicas have become empty. */
+static struct model_node *come_back(const char *info)
+{
+    teardown();
+    setup();
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct model_node *node = model->nodes[i];
+        node->last_seen = (struct model_last_seen){ .wall = model->merged_wall - 300000,
+            .run_id = "a",
+            .keys = ALL,
+            .replid = "old",
+            .offset = 100,
+            .first_slot = lost_keys_first_slot(node),
+            .slots = node->slot_count };
+    }
+    fake_cluster_say(model, 7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
+    fake_cluster_say(model, 7004, "role:slave\r\n");
+    fake_cluster_say(model, 7005, "role:slave\r\n");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    return model->nodes[fake_cluster_find(model, 7001)];
+}
+
+static enum lost_keys_result compare(struct model_event *loss)
+{
+    return lost_keys_compare(
+        model, fake_cluster_find(model, 7001), model->log.losses, model->log.loss_count, loss);
+}
+
+Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
+{
+    const char *restarted = "run_id:b\r\nrdb_last_load_keys_loaded:0";
+    struct model_event loss;
+    come_back(restarted);
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(
+        strstr(loss.text, "shard A has lost 5,461 of 5,461 keys, unless"), "%s", loss.text);
+    model_log_copy(&model->log, &loss);
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it is known");
+    come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL");
+    come_back("run_id:b\r\nrdb_last_load_keys_loaded:5461");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
+    come_back(restarted);
+    fake_cluster_say(model, 7002, "run_id:a\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL on all primaries before a restart");
+    come_back(restarted);
+    fake_cluster_set_saving(model, 7001, "3600 1", "no");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "its RDB file is gone");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:119");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it has saved the result of FLUSHALL");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=9,expires=0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "an old RDB file");
+    cr_expect_eq(loss.severity, MODEL_BAD, "%s", loss.text);
+    come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
+    fake_cluster_say(
+        model, 7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "clients have written new keys");
+    cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
+    come_back(restarted)->last_seen.expires = ALL;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
+    come_back(restarted);
+    fake_cluster_say(model, 7002, "run_id:a\r\ndb0:keys=2000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "another shard has only shrunk");
+    struct model_node *heir = come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
+    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
+    heir->last_seen.slots = 0;
+    fake_cluster_say(
+        model, 7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, a restart and new keys");
+    come_back(restarted);
+    model->open = 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a slot is open");
+    heir = come_back(
+        "run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0");
+    heir->last_seen.unsaved_changes = 1;
+    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
+    heir->last_seen.slots = 0;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, and a restart from an old file");
+    come_back(restarted)->last_seen.keys = 6;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a few streams");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
+        ->last_seen.unsaved_changes = 1;
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "an older RDB file") != NULL);
+    for (int minutes = 10; minutes <= 1000; minutes *= 100) {
+        struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
+        node->last_seen.expires = ALL;
+        node->last_seen.average_ttl = minutes * 60000L;
+        cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
+    }
+    come_back(restarted)->last_seen.slots++;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
+    come_back(restarted);
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_link_status:down\r\n"
+        "master_link_down_since_seconds:1\r\ndb0:keys=5461,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_UNDECIDED, "a replica may still take over");
+}
+
+/* 7004 was the primary when it was last seen, and 7001 has taken over. */
+static void take_over(const char *info)
+{
+    struct model_node *successor = come_back(info);
+    model->nodes[fake_cluster_find(model, 7004)]->last_seen = successor->last_seen;
+    successor->last_seen = (struct model_last_seen){ 0 };
+    fake_cluster_say(model, 7004, "run_id:c\r\nrole:slave\r\n");
+}
+
+Test(console_lost_keys, keys_from_an_append_only_file_that_was_disabled_are_not_lost, VARIANT_TEST)
+{
+    static const char info[] = "run_id:b\r\nrdb_last_load_keys_loaded:0\r\n%s\r\n"
+                               "db0:keys=5461,expires=0";
+    struct model_event loss;
+    come_back(scratch_printf(info, "slotd_version:0.1.0\r\nloaded_offset:90000"));
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+    come_back(scratch_printf(info, "redis_version:7.0.15"))->last_seen.saving = MODEL_SAVES_AOF;
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "unless they were loaded"), "%s", loss.text);
+}
+
+Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
+{
+    struct model_event loss;
+    take_over("run_id:b\r\nuptime_in_seconds:1000");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "7001 took over without them"), "%s", loss.text);
+    take_over("run_id:b");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "7001 took over or was restarted"), "%s", loss.text);
+    take_over("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:101");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL before or after a failover");
+    take_over("run_id:b");
+    model->nodes[fake_cluster_find(model, 7001)]->last_seen =
+        (struct model_last_seen){ .wall = 1, .slots = 1 };
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "it had other slots before 7004 replaced it");
+    take_over("run_id:b\r\nloading:1");
+    cr_expect_eq(lost_keys_compare(model, fake_cluster_find(model, 7004), NULL, 0, &loss),
+        LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
+}
+
+/* slotctl first ran while 7001 was down, or last saw it when it had no keys yet. */
+static void come_back_unseen(const char *info, bool seen_empty)
+{
+    struct model_node *primary = come_back(info),
+                      *replica = model->nodes[fake_cluster_find(model, 7004)];
+    replica->last_seen = primary->last_seen;
+    replica->last_seen.is_replica = true;
+    primary->last_seen.wall--;
+    primary->last_seen.keys = 0;
+    if (!seen_empty)
+        primary->last_seen = (struct model_last_seen){ 0 };
+}
+
+Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_replica)
+{
+    struct model_event loss;
+    for (int seen_empty = 0; seen_empty < 2; seen_empty++) {
+        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:0", seen_empty);
+        cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+        cr_expect_not_null(strstr(loss.text, "7001 was restarted without"), "%s", loss.text);
+        come_back_unseen("run_id:b\r\nrdb_last_load_keys_loaded:5461", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
+        come_back_unseen("run_id:b\r\nmaster_replid:old", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a network fault");
+    }
+}
+
+Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
+{
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7005);
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "nothing-saved");
+    cr_assert_not_null(finding);
+    cr_expect_eq(finding->severity, FINDING_WARNING);
+    cr_expect_not_null(strstr(finding->advice, "--rewrite"), "%s", finding->advice);
+    fake_cluster_say(model, 7001, "config_file:\r\ndb0:keys=5,expires=0\r\n");
+    fake_cluster_update(model);
+    finding = fake_cluster_finding(model, "nothing-saved");
+    cr_expect_not_null(strstr(finding->advice, "add --appendonly yes"), "%s", finding->advice);
+    setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("maxmemory-policy"),
+        BYTES("allkeys-lru"));
+    fake_cluster_update(model);
+    cr_expect_eq(fake_cluster_finding(model, "nothing-saved")->severity, FINDING_NOTE);
+    fake_cluster_set_saving(model, 7001, "", "yes");
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
+}
