@@ -28,8 +28,8 @@ static const char check_aof_usage[] =
     "\n"
     "  --fix         after confirmation, truncate the file before the first damaged\n"
     "                command; the removed data is first saved in the same directory\n"
-    "  --at OFFSET   treat the command at this offset of the last file as damaged;\n"
-    "                slotd logs the offset if it can't execute a command\n"
+    "  --at OFFSET   truncate the last file at this offset, which slotd has logged,\n"
+    "                and accept any well-formed command before it\n"
     "\n"
     "Example:\n"
     "       slotd-check-aof appendonlydir/appendonly.aof.manifest\n";
@@ -121,6 +121,13 @@ static bool check_knows_command(struct bytes name)
     return command_lookup_original(&name, 1, &container) || container;
 }
 
+/* The server that has logged the offset may know more commands, such as renamed ones. */
+static bool check_accept_command(
+    void *context, const struct bytes *argv, size_t argc, struct error *error)
+{
+    return true;
+}
+
 static bool check_aof_command(
     void *context, const struct bytes *argv, size_t argc, struct error *error)
 {
@@ -189,15 +196,18 @@ static bool check_repair(const struct aof_files *files, const char *name, int fd
 static bool check_aof_part(const struct aof_files *files, const char *name, bool last,
     const struct check_options *options, struct error *error)
 {
-    static const struct aof_loader loader = {
-        .load_rdb = check_read_rdb, .apply = check_aof_command, .knows = check_knows_command
-    };
+    struct aof_loader loader = { .load_rdb = check_read_rdb, .apply = check_accept_command };
+    if (options->at < 0) {
+        loader.apply = check_aof_command;
+        loader.knows = check_knows_command;
+    }
     struct aof_check check = { .damaged_at = last ? options->at : -1 };
     if (aof_load_check(files, name, last, &loader, &check, error)) {
         printf("%s: valid, %lld command%s in %lld bytes\n", name, (long long)check.commands,
             check_plural(check.commands), (long long)check.size);
         return check.damaged_at < 0 || check.size == 0 ||
-               error_set(error, "No command begins at offset %lld. The file was not changed.",
+               error_set(error,
+                   "No command or transaction begins at offset %lld. The file was not changed.",
                    (long long)check.damaged_at);
     }
     printf("%s\n", error->text);

@@ -9,6 +9,7 @@
 #include "common/node_id.h"
 #include "common/number.h"
 #include "common/resp.h"
+#include "common/text.h"
 #include "server/config/config.h"
 #include "server/journal/aof_damage.h"
 #include "server/journal/aof_state.h"
@@ -59,15 +60,21 @@ static bool aof_load_can_truncate(const struct input *in)
     return in->valid > 0 || strstr(in->name, ".incr.") != NULL;
 }
 
-/* Adds the repair to an error that ends with "a replica". options: those after --fix. */
-static bool aof_load_advise_fix(const struct input *in, struct error *error, const char *options)
+/* Adds the repair to an error that ends with "a replica". It names the offset, because
+ * slotd-check-aof doesn't know which commands this server has accepted. */
+static bool aof_load_advise_fix(const struct input *in, struct error *error)
 {
+    enum { TEXT = 120 }; /* the advice without the path */
     struct error fault = *error;
+    char path[sizeof error->text];
+    size_t len =
+        text_print(path, sizeof path, "%s/%s.manifest", in->files->dirname, in->files->filename);
     if (in->last && aof_load_can_truncate(in))
         error_set(error,
-            "%s. If there is none, slotd-check-aof --fix%s %s/%s.manifest removes the remaining "
-            "%lld bytes",
-            fault.text, options, in->files->dirname, in->files->filename,
+            "%.*s. If there is none, slotd-check-aof --fix --at %lld %s removes the remaining %lld "
+            "bytes",
+            (int)sizeof error->text - TEXT, fault.text, (long long)in->valid,
+            strlen(fault.text) + len + TEXT <= sizeof error->text ? path : "MANIFEST",
             (long long)(in->size - in->valid));
     return false;
 }
@@ -86,17 +93,16 @@ static bool aof_load_report_fault(
         "%s reading the append only file %s/%s at offset %lld: %s. The file was not changed. "
         "Restore it from a backup or a replica",
         fault, files->dirname, in->name, (long long)in->offset, what);
-    return aof_load_advise_fix(in, error, "");
+    return aof_load_advise_fix(in, error);
 }
 
 /* A well-formed command that the loader rejects may be damaged, or may come from another server or
- * a module. Only the operator can tell, so the repair has to name its offset. */
+ * a module. Only the operator can tell. */
 static bool aof_load_report_rejected(const struct input *in, int64_t at, struct error *error)
 {
     struct error why = *error;
-    char options[32];
     if (in->check != NULL) {
-        in->check->rejected = aof_load_can_truncate(in) ? at : -1;
+        in->check->rejected = aof_load_can_truncate(in) ? in->valid : -1;
         return error_prefix(
             error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
     }
@@ -105,8 +111,7 @@ static bool aof_load_report_rejected(const struct input *in, int64_t at, struct 
         "intact, use the server and settings that wrote it. Otherwise restore the file from a "
         "backup or a replica",
         in->files->dirname, in->name, (long long)at, why.text);
-    snprintf(options, sizeof options, " --at %lld", (long long)at);
-    return aof_load_advise_fix(in, error, options);
+    return aof_load_advise_fix(in, error);
 }
 
 static bool aof_load_report_damage(const struct input *in, struct error *error, const char *what)
@@ -253,10 +258,6 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
 {
     if (aof_load_is_stream_command(in->reader.argv[0]))
         return true;
-    if (in->check != NULL && at == in->check->damaged_at) {
-        in->offset = at;
-        return aof_load_report_fault(in, error, "Damaged command", "specified with --at");
-    }
     if (!in->loader->apply(in->loader->context, in->reader.argv, in->reader.argc, error))
         return aof_load_report_rejected(in, at, error);
     in->result->commands++;
@@ -316,11 +317,15 @@ static enum outcome aof_load_find_exec(
             return outcome == END ? TRUNCATED : outcome;
         if (in->reader.argc == 1 && bytes_is(in->reader.argv[0], "exec"))
             return COMMAND;
-        bool nested = in->reader.argc == 1 && bytes_is(in->reader.argv[0], "multi");
-        if (nested || (in->loader->knows && !in->loader->knows(in->reader.argv[0]))) {
+        if (in->reader.argc == 1 && bytes_is(in->reader.argv[0], "multi")) {
             in->offset = *to;
-            aof_load_report_damage(
-                in, error, nested ? "nested MULTI" : "unknown command in a transaction");
+            aof_load_report_damage(in, error, "nested MULTI");
+            return FAILED;
+        }
+        if (in->loader->knows && !in->loader->knows(in->reader.argv[0])) {
+            error_set(error, "unknown command '%.*s' in a transaction",
+                BYTES_SHOWN(in->reader.argv[0], 64));
+            aof_load_report_rejected(in, *to, error);
             return FAILED;
         }
     }
@@ -346,6 +351,8 @@ static bool aof_load_commands(struct input *in, struct error *error)
         int64_t at = in->offset, from = at, to = at;
         in->valid = at;
         in->valid_commands = in->result->commands;
+        if (in->check != NULL && at == in->check->damaged_at && at < in->size)
+            return aof_load_report_fault(in, error, "Damaged data", "specified with --at");
         enum outcome outcome = aof_load_next_command(in, error);
         bool multi =
             outcome == COMMAND && in->reader.argc == 1 && bytes_is(in->reader.argv[0], "multi");

@@ -7,14 +7,14 @@
 #include "server/journal/aof_files.h"
 
 struct aof_check {
-    /* Set by the caller: the offset of a command that counts as damaged; -1: none. */
+    /* Set by the caller: where a command or transaction counts as damaged; -1: nowhere. */
     int64_t damaged_at;
     int64_t size;     /* of the file, in bytes */
     int64_t commands; /* that were passed to the loader, up to `valid` */
     /* After a failure: the length to which the file can be truncated to make it valid. -1: that
      * would not help, for example because the RDB data is damaged. */
     int64_t valid;
-    int64_t rejected; /* the offset of a well-formed command that the loader has rejected, or -1 */
+    int64_t rejected; /* the same if the loader has rejected a well-formed command; otherwise -1 */
 };
 
 /* last: no later part has data. False and error if the file can't be loaded as it is. Blocks. */

@@ -11,6 +11,7 @@ TestSuite(check_files, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 #define SET(key) "*3\r\n$3\r\nSET\r\n$1\r\n" key "\r\n$1\r\nv\r\n" /* 27 bytes */
 #define MULTI "*1\r\n$5\r\nMULTI\r\n"
 #define EXEC "*1\r\n$4\r\nEXEC\r\n"
+#define UNKNOWN "*3\r\n$3\r\nPUT\r\n$1\r\nb\r\n$1\r\nv\r\n"
 #define MANIFEST "appendonlydir/appendonly.aof.manifest"
 
 static struct node *node;
@@ -50,8 +51,9 @@ Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
     node_kill(node);
 
     const char *log = node_expect_refusal(node, NULL);
-    const char *advice = scratch_printf(
-        "slotd-check-aof --fix " MANIFEST " removes the remaining %zu bytes", strlen(removed));
+    const char *advice =
+        scratch_printf("slotd-check-aof --fix --at 27 " MANIFEST " removes the remaining %zu bytes",
+            strlen(removed));
     cr_expect_not_null(strstr(log, advice), "%s", log);
     const char *loss = scratch_printf(
         "at offset 27 keeps 1 command, and loses the last %zu bytes with about 5 commands",
@@ -73,18 +75,18 @@ Test(check_files, a_command_that_fails_is_removed_only_at_its_offset)
 {
     static const struct {
         const char *removed, *found; /* NULL: it is found only when it is executed */
-        int offset;
     } faults[] = {
-        { "*2\r\n$3\r\nSET\r\n$1\r\nb\r\n" SET("c"), "wrong number of arguments", 27 },
-        { EXEC SET("c"), "EXEC without MULTI", 27 },
-        { "*3\r\n$3\r\nSEU\r\n$1\r\nb\r\n$1\r\nv\r\n", "unknown command", 27 },
-        { "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n" SET("c"), NULL, 27 },
-        { MULTI SET("b") "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n" EXEC, NULL, 27 + 15 + 27 },
+        { "*2\r\n$3\r\nSET\r\n$1\r\nb\r\n" SET("c"), "wrong number of arguments" },
+        { EXEC SET("c"), "EXEC without MULTI" },
+        { UNKNOWN, "unknown command" },
+        { MULTI SET("b") UNKNOWN EXEC SET("c"), "If the command is intact" },
+        { "*2\r\n$6\r\nSELECT\r\n$2\r\n99\r\n" SET("c"), NULL },
+        { MULTI SET("b") "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n" EXEC, NULL },
     };
+    const char *fix = "aof --fix --at 27 " MANIFEST;
     const char *increment = start_node();
     for (size_t f = 0; f < sizeof faults / sizeof *faults; f++) {
         const char *damaged = scratch_printf("%s%s", SET("a"), faults[f].removed);
-        const char *fix = scratch_printf("aof --fix --at %d " MANIFEST, faults[f].offset);
         node_kill(node);
         file_write_text(increment, damaged);
         const char *log = node_expect_refusal(node, NULL);
@@ -99,6 +101,21 @@ Test(check_files, a_command_that_fails_is_removed_only_at_its_offset)
         node_restart(node);
         node_expect(node, "3", "DBSIZE");
     }
+}
+
+/* Redis writes the new name of a renamed command to the file. */
+Test(check_files, the_logged_repair_keeps_renamed_commands)
+{
+    const char *increment = start_node();
+    node_kill(node);
+    node_add_config(node, "rename-command SET PUT\n");
+    file_write_text(increment, MULTI UNKNOWN EXEC "damage");
+    const char *log = node_expect_refusal(node, NULL);
+    cr_expect_not_null(
+        strstr(log, "--at 56 " MANIFEST " removes the remaining 6 bytes"), "%s", log);
+    expect_check(0, "loses the last 6 bytes", "y", "aof --fix --at 56 " MANIFEST);
+    node_restart(node);
+    node_expect(node, "v", "GET b");
 }
 
 Test(check_files, fix_refuses_what_truncating_cannot_repair)
