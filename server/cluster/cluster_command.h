@@ -22,7 +22,7 @@ enum cluster_failover { CLUSTER_FAILOVER_PLAIN, CLUSTER_FAILOVER_FORCE, CLUSTER_
 bool cluster_failover(
     struct cluster *cluster, enum cluster_failover how, int64_t now, struct error *error);
 /* SHUTDOWN FAILOVER: asks a replica of this node to begin a manual failover. Repeated calls
- * ask the replicas in turn. False: it has none that is reachable and may take over. */
+ * ask the replicas in turn. False: it still has slots, and no reachable replica may take over. */
 bool cluster_hand_over(struct cluster *cluster, int64_t now);
 
 bool cluster_reset(struct cluster *cluster, bool hard, int64_t now, struct error *error);

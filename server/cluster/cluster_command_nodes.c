@@ -145,7 +145,7 @@ bool cluster_failover(
 bool cluster_hand_over(struct cluster *cluster, int64_t now)
 {
     cluster_begin_input(cluster, now);
-    bool invited = manual_failover_invite(cluster, false);
+    bool invited = !node_votes(cluster->myself) || manual_failover_invite(cluster, false);
     cluster_end_input(cluster);
     return invited;
 }

@@ -11,7 +11,8 @@
  *
  * It never does if it has never had all data of its primary, or with cluster-replica-no-failover;
  * nor, for a node timeout, if it has promised that to its primary (lease.c). CLUSTER FAILOVER
- * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
+ * ignores the last two. "Fresh enough" is cluster-replica-validity-factor. A replica that is
+ * shutting down doesn't stand either.
  *
  * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
  * it has imported for its first slot. In no other case would it follow the winner (node_role.c).
@@ -148,6 +149,8 @@ static bool election_is_possible(const struct cluster *cluster)
 static bool election_is_wanted(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
+    if (replication->is_stopping)
+        return false;
     if (election_is_manual(cluster))
         return true;
     return !cluster->config.replica_no_failover &&
@@ -194,6 +197,8 @@ static void election_update_rank(struct cluster *cluster, uint64_t offset)
     unsigned rank = election_get_rank(cluster, offset);
     if (cluster->manual_failover.deadline != 0 || rank <= election->rank)
         return;
+    if (election->start_time < cluster->now + DELAY) /* the sibling's delay may only begin now */
+        election->start_time = cluster->now + DELAY;
     election->start_time += (int64_t)(rank - election->rank) * DELAY_OF_RANK;
     election->rank = rank;
     cluster_log(cluster, LOG_NOTICE,

@@ -87,7 +87,7 @@ void manual_failover_invited(
     if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
         cluster->manual_failover.deadline != 0 || !replication.has_data || !replication.link_up)
         return;
-    if (replication.disk_failed_ms > 0)
+    if (replication.disk_failed_ms > 0 || replication.is_stopping)
         return;
     if (!cluster->host.can_save(cluster->host.context))
         return; /* this node would exit when it saves the epoch of the election */
@@ -114,6 +114,12 @@ void manual_failover_requested(struct cluster *cluster, struct cluster_node *rep
 {
     if (!node_is_primary(cluster->myself) || replica->primary != cluster->myself)
         return;
+    if (health_awaits_replica(cluster)) {
+        cluster_log(cluster, LOG_WARNING,
+            "Manual failover refused: this primary has just started, and a replica that has not "
+            "reconnected yet may have more data. Try again in a few seconds");
+        return;
+    }
     if (manual_failover_may_be_empty(cluster, replica)) {
         cluster_log(cluster, LOG_WARNING,
             "Manual failover refused: replica %s is not known to be in sync. If it replicates from "

@@ -43,8 +43,8 @@ void manual_failover_end(struct cluster *cluster);
 bool manual_failover_invite(struct cluster *cluster, bool disk_failed);
 /* Whether the node is a reachable replica of this one that may take over. */
 bool manual_failover_may_invite(const struct cluster *cluster, const struct cluster_node *node);
-/* The primary has sent such an invitation. This node accepts only if it is connected, and its own
- * disk works. */
+/* The primary has sent such an invitation. This node accepts only if it is connected, its own
+ * disk works, and it isn't shutting down. */
 void manual_failover_invited(
     struct cluster *cluster, const struct cluster_node *primary, bool disk_failed);
 

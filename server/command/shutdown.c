@@ -249,7 +249,7 @@ static void shutdown_exit_now(void)
 
 static void shutdown_stop(const struct shutdown *now)
 {
-    if (!shutdown_check_safe(now)) /* a replica may have been elected while it was saving */
+    if (!shutdown_check_safe(now)) /* a replica may have taken over while it was saving */
         return;
     pthread_mutex_lock(&shutdown_mutex);
     bool decided = shutdown_is_open(now->number);

@@ -24,6 +24,7 @@
 #include "server/replication/role.h"
 #include "server/replication/wait.h"
 #include "server/request/condition.h"
+#include "server/request/pause.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/periodic.h"
@@ -87,6 +88,7 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,
+        .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
         .online_replicas = (unsigned)replicas_count(0).online };
 }

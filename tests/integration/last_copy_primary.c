@@ -698,6 +698,29 @@ Test(last_copy_primary, restarted_primary_waits_for_each_of_its_replicas, CASE_T
     node_resume(replica);
 }
 
+/* Two empty nodes are in sync with each other. */
+Test(last_copy_primary, restarted_primary_does_not_hand_over_while_it_waits, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3],
+                *empty = cluster->nodes[4];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_kill(empty);
+    node_kill(primary);
+    node_restart(empty);
+    int64_t begun = now_ms();
+    node_restart(primary);
+    wait_until(20000, node_info_is(empty, "master_link_status", "up") &&
+                          strcmp(node_text(empty, "CLUSTER FAILOVER"), "OK") == 0);
+    wait_until(20000, node_log_has(primary, "Manual failover re"));
+    cr_expect(node_log_has(primary, "has just started") ||
+                  now_ms() - begun > 2400, /* on a busy machine */
+        "%s", node_log(primary));
+    node_resume(replica);
+}
+
 /* Its slots may look empty, so a tool would give them away without the keys. That the other replica
  * synchronizes proves nothing. */
 Test(last_copy_primary, restarted_primary_changes_no_slot_while_it_waits_for_its_replica, CASE_TEST)

@@ -314,3 +314,29 @@ Test(vote, a_message_with_a_newer_epoch_makes_a_winner_a_replica_at_once)
     cr_assert_eq(winner->primary, voter.cluster->nodes.items[3]);
     cluster_free(voter.cluster);
 }
+
+/* The sibling was stalled, so it begins its own delay of up to a second only now. */
+Test(vote, a_replica_leaves_time_for_a_better_sibling_that_is_heard_late)
+{
+    static const char replica_conf[] =
+        ME " 10.0.0.1:1@2 myself,slave " FAILED " 0 0 2 connected\n"     //
+        FAILED " 10.0.0.2:1@2 master,fail - 0 0 2 connected 100-16000\n" //
+        REPLICA " 10.0.0.3:1@2 slave " FAILED " 0 0 2 connected\n"
+           "vars currentEpoch 5 lastVoteEpoch 5\n";
+    struct voter voter = { .cluster = lone_node_create(replica_conf, TIMEOUT, START),
+        .now = START };
+    cluster_tick(voter.cluster, voter.now);
+    drain(&voter);
+    cluster_link_connected(voter.cluster, voter.links[1], voter.now);
+    for (; voter.now < START + 1400; voter.now += CLUSTER_TICK)
+        cluster_tick(voter.cluster, voter.now);
+    struct slot_set slots = { 0 };
+    struct message pong = { .type = MESSAGE_PONG, .slots = &slots, .offset = 10 };
+    node_id_parse(BYTES(REPLICA), &pong.sender);
+    node_id_parse(BYTES(FAILED), &pong.primary);
+    receive(&voter, &pong);
+    cluster_tick(voter.cluster, voter.now);
+    cr_expect_eq(voter.cluster->election.rank, 1);
+    cr_expect_geq(voter.cluster->election.start_time, voter.now + 1500);
+    cluster_free(voter.cluster);
+}
