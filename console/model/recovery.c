@@ -454,11 +454,6 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
-bool recovery_syncs_every_write(const struct model_node *node)
-{
-    return strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
-}
-
 static void recovery_add_other(
     struct recovery *recovery, int node, enum recovery_place place, bool has_moved)
 {
@@ -467,21 +462,38 @@ static void recovery_add_other(
             (struct recovery_holder){ node, place, has_moved };
 }
 
+/* Whether the recovery's replica has all writes of that history up to the offset. */
+static bool recovery_covers(
+    const struct recovery *recovery, const struct model *model, const char *replid, int64_t offset)
+{
+    if (recovery->copy != RECOVERY_FULL_COPY)
+        return false;
+    const struct model_figures *own = &model->nodes[recovery->replica]->figures;
+    return strcmp(own->replid, replid) == 0 && own->offset >= offset;
+}
+
 /* Without the lost primary's replication ID, any orphaned keys may be its own. */
 static void recovery_add_former_replicas(
-    struct recovery *recovery, const struct model *model, const struct model_node *lost)
+    struct recovery *recovery, const struct model *model, const struct model_node *primary)
 {
-    struct model_last_seen known = recovery_last_known(lost);
+    struct model_last_seen known = recovery_last_known(primary);
     bool is_known = known.replid[0] != '\0';
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (node->shard == lost->shard || !finding_has_figures(node))
+        struct model_last_seen its = recovery_last_known(node);
+        bool has_followed = is_known && strcmp(its.replid, known.replid) == 0;
+        if (node->shard == primary->shard)
             continue;
-        if (recovery_has_orphaned_keys(model, i) &&
-            (!is_known || recovery_has_followed(lost, node)))
-            recovery_add_other(recovery, i, RECOVERY_IN_MEMORY, true);
-        else if (is_known && strcmp(node->figures.copy_replid, known.replid) == 0)
+        if (recovery_has_orphaned_keys(model, i)
+                ? has_followed || (!is_known && recovery->copy != RECOVERY_FULL_COPY)
+                : has_followed && its.keys > 0 && node->replica) {
+            if (!recovery_covers(recovery, model, its.replid, its.offset))
+                recovery_add_other(recovery, i,
+                    model_node_responds(node) ? RECOVERY_IN_MEMORY : RECOVERY_ON_DISK, true);
+        } else if (is_known && strcmp(node->figures.copy_replid, known.replid) == 0 &&
+                   !recovery_covers(recovery, model, known.replid, node->figures.copy_offset)) {
             recovery_add_other(recovery, i, RECOVERY_SET_ASIDE, true);
+        }
     }
 }
 
@@ -541,11 +553,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             recovery_add_other(&recovery, replicas[r], RECOVERY_IN_MEMORY, false);
     if (recovery_find_unread_replica(model, &recovery) != MODEL_NOBODY)
         recovery.copy = RECOVERY_OLD_COPY;
-    if (recovery.copy != RECOVERY_FULL_COPY) {
-        recovery_add_former_replicas(&recovery, model, node);
-        for (unsigned r = 0; r < lost_count; r++)
-            recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
-    }
+    recovery_add_former_replicas(&recovery, model, node);
+    for (unsigned r = 0; r < lost_count; r++) /* even a full copy may have been lagging */
+        recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;

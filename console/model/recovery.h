@@ -51,7 +51,7 @@ struct recovery {
     /* It may have keys that `replica` lacks: `replica` has no full copy. */
     bool lost_has_more;
     /* All nodes besides the primary that may have keys that `replica` lacks: replicas that answer,
-     * and unless it has a full copy, recovery_list_lost() and replicas that have left the shard. */
+     * those that have left the shard, and recovery_list_lost(). */
     struct recovery_holder others[RECOVERY_OTHERS_MAX];
     unsigned other_count;
     enum recovery_copy copy;
@@ -139,8 +139,6 @@ int recovery_find_last_copy(const struct model *model, int primary);
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);
 enum recovery_disk recovery_disk_of(const struct model_node *node);
-/* Unless it does, a power failure cuts off the end of its append-only file. */
-bool recovery_syncs_every_write(const struct model_node *node);
 /* Whether the process of a node that doesn't answer may still exist. Once the listen queue of a
  * process that hangs is full, it can't be distinguished from a host that is down. */
 bool recovery_may_be_running(const struct model_node *node);

@@ -76,16 +76,12 @@ struct recovery_backup recovery_backup_describe(
     return backup;
 }
 
-/* Unless the primary syncs every write, a power failure may have cut off the end of its file. */
-static bool recovery_backup_needs_replica(
-    const struct model_node *primary, const struct recovery *recovery)
+/* The primary's files may be gone, or a power failure may have cut off their end. */
+static bool recovery_backup_needs_replica(const struct recovery *recovery)
 {
-    if (recovery->copy == RECOVERY_NO_COPY)
-        return false;
-    if (recovery->disk == RECOVERY_DISK_FULL)
-        return !recovery_syncs_every_write(primary);
-    return recovery->disk == RECOVERY_DISK_UNKNOWN || recovery->file_may_be_newer ||
-           recovery->lost_has_more;
+    return recovery->copy != RECOVERY_NO_COPY &&
+           (!recovery->takes_over || recovery->disk == RECOVERY_DISK_UNKNOWN ||
+               recovery->file_may_be_newer || recovery->lost_has_more);
 }
 
 /* It may have saved writes that no replica has received, above all if it was shut down cleanly. A
@@ -104,7 +100,7 @@ struct recovery_backup recovery_backup_describe_all(
 {
     struct recovery_holder holders[2 + RECOVERY_OTHERS_MAX];
     unsigned count = 0;
-    if (recovery_backup_needs_replica(model->nodes[primary], recovery))
+    if (recovery_backup_needs_replica(recovery))
         holders[count++] = (struct recovery_holder){ recovery->replica, RECOVERY_IN_MEMORY, false };
     if (recovery_backup_needs_primary(model->nodes[primary], recovery))
         holders[count++] = (struct recovery_holder){ primary, RECOVERY_ON_DISK, false };

@@ -233,9 +233,7 @@ struct finding_text recovery_describe_alternative(
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         text_print(name.text, sizeof name.text, "%s%s",
-            recovery->copy == RECOVERY_NO_COPY || recovery_syncs_every_write(model->nodes[primary])
-                ? ""
-                : "back up the replica's keys, and ",
+            recovery->copy == RECOVERY_NO_COPY ? "" : "back up the replica's keys, and ",
             recovery_describe_start(model, primary).text);
     } else if (model->nodes[primary]->figures.aof == MODEL_AOF_UNCERTAIN &&
                recovery->copy == RECOVERY_FULL_COPY) {
@@ -348,7 +346,7 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         why != NULL ? why : "", finding_stuck_reasons);
 }
 
-/* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
+/* Continues "no other node is known to have its keys". Empty: there is no exception. */
 static struct finding_text recovery_describe_leftovers(
     const struct model *model, int primary, const struct recovery *recovery)
 {
@@ -380,12 +378,12 @@ static void recovery_advise_start(const struct model *model, int primary,
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "start %s again to serve these slots. Its keys are lost, unless SHUTDOWN SAVE has "
-            "written an RDB file: automatic saving is disabled, and no other node has "
+            "written an RDB file: automatic saving is disabled, and no other node is known to have "
             "them%s%s",
             name.text, copy.text, recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
-        text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
-            recovery_describe_leftovers(model, primary, recovery).text);
+        text_print(text, size, "%s: no other node is known to have its keys%s%s", start.text,
+            copy.text, recovery_describe_leftovers(model, primary, recovery).text);
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
@@ -504,9 +502,29 @@ static struct finding_text recovery_advise_on_unreachable(
     return text;
 }
 
+/* A node that the advice depends on, and that is still starting; or MODEL_NOBODY. */
+static int recovery_find_loading(const struct model *model, const struct recovery *recovery)
+{
+    for (unsigned h = 0; h < recovery->other_count; h++) {
+        const struct model_node *node = model->nodes[recovery->others[h].node];
+        if (model_node_responds(node) && node->figures.loading && !recovery->others[h].has_moved)
+            return recovery->others[h].node;
+    }
+    return MODEL_NOBODY;
+}
+
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
+    int loading = recovery_find_loading(model, recovery);
+    if (loading != MODEL_NOBODY) {
+        text_print(text, size,
+            "wait until %s has loaded its data, which may be the newest, and then run slotctl "
+            "check "
+            "again. Don't start %s before that",
+            finding_node_name(model, loading).text, finding_node_name(model, primary).text);
+        return;
+    }
     struct recovery_backup backup = recovery_backup_describe_all(model, primary, recovery);
     size_t len =
         text_print(text, size, "%s", recovery_advise_on_unreachable(model, primary, recovery).text);

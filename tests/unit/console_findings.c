@@ -915,11 +915,11 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     }
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "slots-not-served");
-    cr_expect_eq(strncmp(finding->advice,
-                     "start 7005 again and let it take over before you start 7001,", 60),
-        0, "%s", finding->advice);
-    cr_expect_not_null(
-        strstr(finding->advice, "Before you start 7004, copy the files"), "%s", finding->advice);
+    cr_expect_str_eq(finding->advice,
+        "copy the files of 7001 (if it has an RDB file), 7005 (last seen with 5,461 keys) and 7004 "
+        "(last seen with 5,461 keys), so that slotctl restore FILE --missing can later add missing "
+        "keys. Then start 7005 again and let it take over before you start 7001, which saves "
+        "nothing to disk and would come back empty");
     setting_keep(
         &model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("appendonly"), BYTES("yes"));
     fake_cluster_update(model);
@@ -940,10 +940,10 @@ Test(console_findings, a_process_that_hangs_may_have_the_only_copy)
     fake_cluster_update(model);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
-    cr_expect_str_eq(finding->advice,
-        "if 7001 was writing a complete append-only file, start it again with appendonly yes. "
-        "Otherwise copy the files of 7001 and 7004, which may have newer data for slotctl restore, "
-        "and then "
+    cr_assert_not_null(strstr(finding->advice, "and 7004 (last seen"), "%s", finding->advice);
+    cr_expect_str_eq(strstr(finding->advice, "Then "),
+        "Then if 7001 was writing a complete append-only file, start it again with appendonly yes. "
+        "Otherwise, "
         "check the process of 7005: it may be stopped, swapped out, or busy with one slow command. "
         "Don't kill it: the newest keys may exist only in its memory");
     model_build_trouble(model, fake_cluster_find(model, 7001), MODEL_NO_ANSWER, "no answer", 1000);

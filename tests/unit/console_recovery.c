@@ -157,7 +157,7 @@ Test(console_recovery, no_way_loses_what_a_node_still_has)
 }
 
 /* Sets of keys, as bits. */
-enum { EARLY = 1, LATER = 2, LAST = 4, DIVERGED = 8, UNSENT = 16 };
+enum { EARLY = 1, LATER = 2, LAST = 4, DIVERGED = 8, UNSENT = 16, UNSEEN = 32 };
 
 static const struct replica_state {
     const char *replid;
@@ -174,6 +174,9 @@ static const struct replica_state {
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_NO_CONNECTION, false },
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_NO_ANSWER, false },
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_ANSWERED, true },
+    { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_PORT_CLOSED, true },
+    /* It has received writes since the last poll, which its sibling may lack. */
+    { "own", ALL, 100, 20, EARLY | LATER | LAST | UNSEEN, MODEL_PORT_CLOSED, false },
 };
 
 /* Loses 7001, and puts 7004 and 7005 into these states. */
@@ -1328,7 +1331,7 @@ Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
         { "everysec", 500, "run SAVE on 7005", "it is safer to back up the replica's keys" },
         { "everysec", 100, "run SAVE on 7005", "it is safer to back up the replica's keys" },
         { "no", 99, "run SAVE on 7005", "it is safer to back up the replica's keys" },
-        { "always", 500, "start 7001 again", "it is safer to start 7001 again" },
+        { "always", 500, "run SAVE on 7005", "it is safer to back up the replica's keys" },
     };
     for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
         struct plan plan;

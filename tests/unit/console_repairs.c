@@ -843,7 +843,7 @@ Test(console_repairs, give_up_the_slots_of_a_lost_primary_only_if_that_is_accept
     findings_update(model, LATE_MS, 1700000000000 + LATE_MS);
     lost = fake_cluster_finding(model, "slots-not-served");
     cr_assert_str_eq(lost->advice, "start 7002 again (with appendonly yes if it was writing an "
-                                   "append-only file): no other node has its keys");
+                                   "append-only file): no other node is known to have its keys");
     cr_assert_not(plan_repair(model, lost, NULL, &plan, &error));
     cr_expect(strstr(error.text, "First start 7002 again (with appendonly yes if") != NULL, "%s",
         error.text);
