@@ -141,7 +141,7 @@ Test(console_findings_json, the_replica_with_the_documents_replaces_a_primary_th
 
     its->link_down_for = 100000; /* each has something that the other one lacks */
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).replica, complete);
-    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).rival, plain);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).others[0].node, plain);
 
     its->link_down_for = 0;
     its->json_used = false;

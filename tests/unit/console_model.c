@@ -640,7 +640,7 @@ Test(console_model, slots_without_a_living_node_are_reported)
     cr_assert_str_eq(model->findings.items[0]->advice,
         "don't kill 7002 if it only hangs or is cut off: keys may exist only in its memory. To "
         "recover, start 7002 again (with appendonly yes if it was writing an append-only file): no "
-        "other node has its keys");
+        "other node is known to have its keys");
 }
 
 Test(console_model, a_moving_slot_is_a_warning)
