@@ -75,7 +75,7 @@ struct cluster_replication {
     bool has_data;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
-    bool is_stopping;         /* a shutdown is under way, so this node must not take over */
+    bool is_stopping;         /* a shutdown is under way */
     bool has_unique_data;     /* a replica: it may have data that its primary can't store */
     unsigned online_replicas; /* a primary: the connected replicas that have loaded its data */
 };

@@ -11,8 +11,7 @@
  *
  * It never does if it has never had all data of its primary, or with cluster-replica-no-failover;
  * nor, for a node timeout, if it has promised that to its primary (lease.c). CLUSTER FAILOVER
- * ignores the last two. "Fresh enough" is cluster-replica-validity-factor. A replica that is
- * shutting down doesn't stand either.
+ * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
  *
  * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
  * it has imported for its first slot. In no other case would it follow the winner (node_role.c).
@@ -149,8 +148,6 @@ static bool election_is_possible(const struct cluster *cluster)
 static bool election_is_wanted(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    if (replication->is_stopping)
-        return false;
     if (election_is_manual(cluster))
         return true;
     return !cluster->config.replica_no_failover &&

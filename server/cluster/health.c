@@ -80,6 +80,16 @@ void health_note_candidate(struct cluster *cluster)
         cluster->health.start_delay_end = cluster->now + NEXT_REQUEST;
 }
 
+/* A node that has missed a failover is still listed as a primary, or with its former primary. */
+static bool health_is_in_shard(const struct cluster *cluster, const struct cluster_node *node)
+{
+    const struct cluster_node *myself = cluster->myself,
+                              *primary = node->primary != NULL ? node->primary : node;
+    return node != myself &&
+           (primary == myself || primary->primary == myself ||
+               (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
+}
+
 bool health_awaits_replica(const struct cluster *cluster)
 {
     if (!cluster->health.starting ||
@@ -87,7 +97,7 @@ bool health_awaits_replica(const struct cluster *cluster)
         return false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (node->primary == cluster->myself && !cluster_has_replica(cluster, node, false))
+        if (health_is_in_shard(cluster, node) && !cluster_has_replica(cluster, node, false))
             return true;
     }
     return false;

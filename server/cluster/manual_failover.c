@@ -114,12 +114,6 @@ void manual_failover_requested(struct cluster *cluster, struct cluster_node *rep
 {
     if (!node_is_primary(cluster->myself) || replica->primary != cluster->myself)
         return;
-    if (health_awaits_replica(cluster)) {
-        cluster_log(cluster, LOG_WARNING,
-            "Manual failover refused: this primary has just started, and a replica that has not "
-            "reconnected yet may have more data. Try again in a few seconds");
-        return;
-    }
     if (manual_failover_may_be_empty(cluster, replica)) {
         cluster_log(cluster, LOG_WARNING,
             "Manual failover refused: replica %s is not known to be in sync. If it replicates from "

@@ -698,6 +698,24 @@ Test(last_copy_primary, restarted_primary_waits_for_each_of_its_replicas, CASE_T
     node_resume(replica);
 }
 
+/* The replica is still listed with the former primary. */
+Test(last_copy_primary, restarted_primary_waits_for_a_replica_that_missed_its_election, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 2, "%sappendonly yes\n", long_timeout);
+    struct node *former = cluster->nodes[0], *primary = cluster->nodes[3],
+                *replica = cluster->nodes[4];
+    wait_until(20000, node_in_sync(primary, former));
+    node_pause(replica);
+    node_expect(primary, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, cluster_sees(primary, former, "slave"));
+    node_kill(primary);
+    int64_t begun = now_ms();
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cr_expect_geq(now_ms() - begun, 2400);
+    node_resume(replica);
+}
+
 /* Two empty nodes are in sync with each other. */
 Test(last_copy_primary, restarted_primary_does_not_hand_over_while_it_waits, CASE_TEST)
 {
@@ -714,10 +732,8 @@ Test(last_copy_primary, restarted_primary_does_not_hand_over_while_it_waits, CAS
     node_restart(primary);
     wait_until(20000, node_info_is(empty, "master_link_status", "up") &&
                           strcmp(node_text(empty, "CLUSTER FAILOVER"), "OK") == 0);
-    wait_until(20000, node_log_has(primary, "Manual failover re"));
-    cr_expect(node_log_has(primary, "has just started") ||
-                  now_ms() - begun > 2400, /* on a busy machine */
-        "%s", node_log(primary));
+    wait_until(20000, node_log_has(empty, "Received replication offset for paused master"));
+    cr_expect_geq(now_ms() - begun, 2400);
     node_resume(replica);
 }
 
