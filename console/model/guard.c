@@ -477,7 +477,8 @@ static bool guard_check_overwrite(
             finding_node_name(model, index).text);
     if (node->slot_count > 0 && node->view.line_count > 1)
         return guard_check_discard(model, index, error);
-    if (node->replica && model_has_other_data(model, node))
+    int former = node->replica ? model_find_former_primary(model, node) : MODEL_NOBODY;
+    if (former != MODEL_NOBODY && !model_node_is_lost(model->nodes[former]))
         return true;
     if (primary != MODEL_NOBODY &&
         (model->nodes[primary]->slot_count > 0 || !model_node_is_lost(model->nodes[primary])))
@@ -642,7 +643,7 @@ static bool guard_check_take_over(
         model_node_is_lost(model->nodes[primary]))
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
-            recovery.has_votes ? "force" : "takeover");
+            recovery.can_be_elected ? "force" : "takeover");
     struct error first;
     if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
         return error_set(error,
@@ -652,7 +653,8 @@ static bool guard_check_take_over(
         return error_set(error, "%s. Then run slotctl failover %s --%s --accept-loss",
             recovery_describe_strays(model, &recovery).text,
             finding_node_name(model, request->node).text,
-            recovery.has_votes && model_node_is_lost(model->nodes[primary]) ? "force" : "takeover");
+            recovery.can_be_elected && model_node_is_lost(model->nodes[primary]) ? "force"
+                                                                                 : "takeover");
     return guard_check_capacity(model, request, &recovery, error);
 }
 

@@ -222,7 +222,9 @@ int model_find_former_primary(const struct model *model, const struct model_node
 
 bool model_has_other_data(const struct model *model, const struct model_node *replica)
 {
-    return model_find_former_primary(model, replica) != MODEL_NOBODY;
+    return (replica->has_only_foreign_keys && !replica->figures.link_up &&
+               !model_node_is_lost(replica)) ||
+           model_find_former_primary(model, replica) != MODEL_NOBODY;
 }
 
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)

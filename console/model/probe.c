@@ -295,6 +295,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
         probe_record_info(probe, text);
         probe_ask_letters(probe);
         probe_jobs_ask(probe);
+        probe_shard_keys_ask(probe);
     }
     permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
     probe_count_answer(probe, PERMISSION_INFO, answer);

@@ -6,6 +6,7 @@
 #include "console/model/probe.h"
 #include "console/model/probe_certificate.h"
 #include "console/model/probe_commands.h"
+#include "console/model/probe_shard_keys.h"
 
 /* A request about a slot that the node is migrating. The answer doesn't name the slot. */
 struct probe_migration {
@@ -21,6 +22,7 @@ struct model_probe {
     struct address tried;          /* the last address tried */
     struct probe_certificate certificate;
     struct probe_commands commands;                      /* of a replica */
+    struct probe_shard_keys shard_keys;                  /* of a replica */
     struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the current poll */
     struct event *timer;                                 /* begins the next poll, at `due` */
     int64_t due;                                         /* client_now() */

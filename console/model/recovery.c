@@ -454,6 +454,13 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
+/* Whether the replica has only keys of other shards, and no primary is known to have them. */
+static bool recovery_has_unclaimed_keys(const struct model *model, const struct model_node *replica)
+{
+    return model_has_other_data(model, replica) &&
+           model_find_former_primary(model, replica) == MODEL_NOBODY;
+}
+
 static void recovery_add_other(
     struct recovery *recovery, int node, enum recovery_place place, bool has_moved)
 {
@@ -462,14 +469,15 @@ static void recovery_add_other(
             (struct recovery_holder){ node, place, has_moved };
 }
 
-/* Whether the recovery's replica has all writes of that history up to the offset. */
+/* Whether the recovery's replica has all writes of that history up to the offset. A slotd replica
+ * that has left its shard reports offset 0. */
 static bool recovery_covers(
     const struct recovery *recovery, const struct model *model, const char *replid, int64_t offset)
 {
     if (recovery->copy != RECOVERY_FULL_COPY)
         return false;
     const struct model_figures *own = &model->nodes[recovery->replica]->figures;
-    return strcmp(own->replid, replid) == 0 && own->offset >= offset;
+    return strcmp(own->replid, replid) == 0 && offset > 0 && own->offset >= offset;
 }
 
 /* Without the lost primary's replication ID, any orphaned keys may be its own. */
@@ -484,9 +492,8 @@ static void recovery_add_former_replicas(
         bool has_followed = is_known && strcmp(its.replid, known.replid) == 0;
         if (node->shard == primary->shard)
             continue;
-        if (recovery_has_orphaned_keys(model, i)
-                ? has_followed || (!is_known && recovery->copy != RECOVERY_FULL_COPY)
-                : has_followed && its.keys > 0 && node->replica) {
+        if (recovery_has_orphaned_keys(model, i) ? has_followed || !is_known
+                                                 : has_followed && its.keys > 0 && node->replica) {
             if (!recovery_covers(recovery, model, its.replid, its.offset))
                 recovery_add_other(recovery, i,
                     model_node_responds(node) ? RECOVERY_IN_MEMORY : RECOVERY_ON_DISK, true);
@@ -504,6 +511,13 @@ int recovery_find_unread_replica(const struct model *model, const struct recover
             model->nodes[recovery->others[h].node]->figures_at == 0)
             return recovery->others[h].node;
     return MODEL_NOBODY;
+}
+
+/* slotd reports offset 0 until it has synchronized with its shard, whatever keys it has loaded. */
+static bool recovery_refuses_force(const struct model_node *replica)
+{
+    return model_node_is_slotd(replica) && replica->figures.offset == 0 &&
+           !replica->figures.link_up && replica->figures.link_down_for < 0;
 }
 
 struct recovery recovery_find(const struct model *model, int primary, int replica)
@@ -548,18 +562,24 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
         recovery.lost_replica != MODEL_NOBODY && model->nodes[recovery.replica]->figures.link_up)
         recovery.copy = RECOVERY_OLD_COPY;
-    for (unsigned r = 0; r < count && recovery.copy != RECOVERY_NO_COPY; r++)
-        if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
+    for (unsigned r = 0; r < count; r++)
+        if (recovery_has_unclaimed_keys(model, model->nodes[replicas[r]]) ||
+            (recovery.copy != RECOVERY_NO_COPY &&
+                recovery_is_rival(model, primary, replicas[r], recovery.replica)))
             recovery_add_other(&recovery, replicas[r], RECOVERY_IN_MEMORY, false);
     if (recovery_find_unread_replica(model, &recovery) != MODEL_NOBODY)
         recovery.copy = RECOVERY_OLD_COPY;
     recovery_add_former_replicas(&recovery, model, node);
     for (unsigned r = 0; r < lost_count; r++) /* even a full copy may have been lagging */
-        recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
+        if (recovery.copy != RECOVERY_FULL_COPY || recovery_may_be_running(model->nodes[lost[r]]) ||
+            recovery_disk_of(model->nodes[lost[r]]) != RECOVERY_DISK_EMPTY)
+            recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
+    recovery.can_be_elected = recovery.has_votes && recovery.copy != RECOVERY_NO_COPY &&
+                              !recovery_refuses_force(model->nodes[recovery.replica]);
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.other_count == 0 &&
         !recovery.evicts && recovery.strays == 0 &&
@@ -647,8 +667,7 @@ bool recovery_has_candidate(const struct model *model, int primary)
 
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery)
 {
-    return recovery->has_votes && recovery->replica != MODEL_NOBODY &&
-           recovery->copy != RECOVERY_NO_COPY &&
+    return recovery->can_be_elected &&
            takeover_will_stand(model, model->nodes[recovery->replica]) &&
            recovery->replica == model_best_replica(model, model->nodes[primary]) &&
            !takeover_is_overdue(model, model->nodes[primary]);

@@ -50,7 +50,7 @@ struct recovery {
     int lost_replica;
     /* It may have keys that `replica` lacks: `replica` has no full copy. */
     bool lost_has_more;
-    /* All nodes besides the primary that may have keys that `replica` lacks: replicas that answer,
+    /* All nodes besides the primary that may have keys that would be lost: replicas that answer,
      * those that have left the shard, and recovery_list_lost(). */
     struct recovery_holder others[RECOVERY_OTHERS_MAX];
     unsigned other_count;
@@ -64,6 +64,7 @@ struct recovery {
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
     bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
     bool has_votes; /* a replica can be elected, see takeover_can_be_elected() */
+    bool can_be_elected; /* `replica` has data, and can take over with FORCE instead of TAKEOVER */
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */
     bool takes_over;

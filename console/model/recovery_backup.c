@@ -18,9 +18,12 @@ static void recovery_backup_add_details(
         buffer_printf(out, " (%.100s, with %s)", node->figures.copy_file,
             format_keys(&keys, node->figures.copy_keys));
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
-        buffer_printf(out, " (%s%s%s)", format_keys(&keys, node->figures.keys),
+        buffer_printf(out, " (%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
-            model_node_has_disk_error(node) ? "; it has disk errors, so fix those first" : "");
+            model_node_has_disk_error(node) ? "; it has disk errors, so fix those first" : "",
+            strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0
+                ? "; set replica-serve-stale-data to yes for that"
+                : "");
     else if (holder->place == RECOVERY_ON_DISK && recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
         buffer_append_text(out, " (if it has an RDB file)");
     else if (holder->place == RECOVERY_ON_DISK && last > 0)

@@ -304,6 +304,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
         "start it again; if keys have been missing since it failed, copy "
         "its files first, because its primary's data will replace its own"
     };
+    if (node->contact == MODEL_NO_ANSWER)
+        return (struct finding_text){ "it is running, so follow the advice of slotctl check" };
     if (primary == MODEL_NOBODY)
         return text;
     if (recovery_is_covered(model, index, primary) ||
@@ -497,7 +499,7 @@ static struct finding_text recovery_advise_on_unreachable(
     if (count > 0)
         text_print(text.text, sizeof text.text,
             "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. "
-            "To recover, ",
+            "If you can, get it to answer again, and repeat slotctl check. Otherwise, ",
             recovery_name_nodes(model, nodes, count).text);
     return text;
 }

@@ -30,6 +30,7 @@ static const char *const setting_names[] = {
     [SETTING_REPLICA_MIGRATION] = "cluster-allow-replica-migration",
     [SETTING_MIGRATION_BARRIER] = "cluster-migration-barrier",
     [SETTING_REPLICA_IGNORES_MAXMEMORY] = "replica-ignore-maxmemory",
+    [SETTING_SERVE_STALE] = "replica-serve-stale-data",
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",

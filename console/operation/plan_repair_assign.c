@@ -271,19 +271,13 @@ static bool plan_repair_choose_owners(const struct repair *repair, const struct 
     return plan_repair_share_out(model, &others, shares);
 }
 
-/* Whether the node is down, and isn't just a replica of a primary that answers. If the slots have
- * an owner and none is open, the nodes of other shards with slots have none of their keys. */
-static bool plan_repair_may_hold_keys(const struct repair *repair, int index)
+/* Whether the node is down, and isn't just a replica of a primary that answers. Even a primary of
+ * another shard may have been importing one of the slots. */
+static bool plan_repair_may_hold_keys(const struct model *model, const struct model_node *node)
 {
-    const struct model *model = repair->model;
-    const struct model_node *node = model->nodes[index];
-    int primary = node->replica ? model_find_id(model, &node->primary) : index,
-        owner = model_find_id(model, &repair->finding->node);
-    if (!model_node_is_lost(node) || primary == MODEL_NOBODY)
-        return model_node_is_lost(node);
-    return model_node_is_lost(model->nodes[primary]) &&
-           (owner == MODEL_NOBODY || primary == owner || model->open > 0 ||
-               model->nodes[primary]->slot_count == 0);
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return model_node_is_lost(node) &&
+           (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]));
 }
 
 /* The user accepts that the keys are lost. A node that is down may still have them on its disk. */
@@ -291,7 +285,7 @@ static void plan_repair_note_loss(const struct repair *repair)
 {
     const struct model *model = repair->model;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (plan_repair_may_hold_keys(repair, i))
+        if (plan_repair_may_hold_keys(model, model->nodes[i]))
             plan_note(repair->plan,
                 "%s may have keys in these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "

@@ -50,9 +50,8 @@ bool plan_repair_failover(const struct repair *repair)
         return false;
     bool loses = repair->plan->loses_keys || majority_endangers_others(model, primary, NULL, NULL);
     bool possible = plan_failover_lossy(model, replica,
-        recovery.has_votes && recovery.copy != RECOVERY_NO_COPY ? PLAN_FAILOVER_FORCE
-                                                                : PLAN_FAILOVER_TAKEOVER,
-        RECOVERY_NO_COPY, repair->plan, repair->error);
+        recovery.can_be_elected ? PLAN_FAILOVER_FORCE : PLAN_FAILOVER_TAKEOVER, RECOVERY_NO_COPY,
+        repair->plan, repair->error);
     repair->plan->loses_keys = loses;
     return possible;
 }

@@ -302,6 +302,30 @@ Test(console_recovery, the_last_copy_is_added_to_a_primary_with_new_keys, LONG_T
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + MORE_KEYS);
 }
 
+/* Nothing has seen its former primary, so the replication IDs don't show whose keys it has. */
+Test(console_recovery, a_replica_with_the_keys_of_another_shard_is_no_last_copy, VARIANT_TEST)
+{
+    cluster =
+        cluster_start(3, 1, "cluster-node-timeout 1000\ncluster-allow-replica-migration no\n");
+    struct node *former = cluster->nodes[0], *primary = cluster->nodes[1],
+                *moved = cluster->nodes[3];
+    int port = node_port(moved);
+    cluster_fill(cluster, "{06S}", KEYS);
+    wait_until(20000, node_in_sync(moved, former));
+    node_expect(moved, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(moved, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(primary, moved, "slave"));
+    node_kill(former);
+    wait_until(20000, cluster_sees(primary, former, "fail"));
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed(scratch_printf("run SAVE on %d (900 keys", port)) &&
+                  !slotctl_printed("--takeover"),
+        "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("only the keys of another shard"), "%s", slotctl_output);
+}
+
 /* Replicas of Redis copy a primary that has come back without its data. */
 Test(console_recovery, lost_keys_are_reported)
 {

@@ -95,7 +95,7 @@ static const char *way_of(const char *advice)
 
 static bool is_backed_up(const char *advice, int port)
 {
-    const char *start = strstr(advice, "To recover, "),
+    const char *start = strstr(advice, "repeat slotctl check. Otherwise, "),
                *name = strstr(start != NULL ? start : advice, scratch_printf(" %d", port));
     return name != NULL && name < way_of(advice);
 }
@@ -175,6 +175,7 @@ static const struct replica_state {
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_NO_ANSWER, false },
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_ANSWERED, true },
     { "own", FILE_KEYS, 60, 20, EARLY | LATER, MODEL_PORT_CLOSED, true },
+    { "own", ALL, 0, -1, EARLY | LATER | LAST | UNSEEN, MODEL_ANSWERED, true }, /* slotd */
     /* It has received writes since the last poll, which its sibling may lack. */
     { "own", ALL, 100, 20, EARLY | LATER | LAST | UNSEEN, MODEL_PORT_CLOSED, false },
 };
@@ -305,6 +306,19 @@ Test(console_recovery, fix_lets_the_only_copy_take_over)
     cr_assert(plan_repair(model, finding, NULL, &plan, &error), "%s", error.text);
     cr_expect_eq(plan.mode, PLAN_FAILOVER_TAKEOVER, "most primaries are lost");
     cr_expect_not(plan.loses_keys);
+    plan_free(&plan);
+}
+
+Test(console_recovery, a_slotd_replica_that_only_has_loaded_its_keys_needs_a_takeover)
+{
+    struct plan plan;
+    struct error error;
+    lose(servers[0], &disks[0], &(struct copy){ .keys = OLD, .down_for = -1 }, 1, true);
+    model->nodes[fake_cluster_find(model, 7005)]->figures.offset = 0;
+    const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+    cr_assert(plan_repair(model, finding, &(struct plan_loss){ finding->slots }, &plan, &error),
+        "%s", error.text);
+    cr_expect_eq(plan.mode, PLAN_FAILOVER_TAKEOVER);
     plan_free(&plan);
 }
 

@@ -516,12 +516,6 @@ Test(console_repairs, the_slots_of_a_shard_that_is_gone_are_assigned_only_with_c
         "%s", error.text);
     expect_plan_text_with(&plan, "7005 may have keys in these slots");
     plan_free(&plan);
-    model->nodes[fake_cluster_find(model, 7002)]->health = MODEL_FAILED;
-    cr_assert(
-        plan_repair(model, finding, &(struct plan_loss){ .slots = finding->slots }, &plan, &error),
-        "%s", error.text);
-    cr_expect_null(strstr(plan.notes, "7002 may have keys"), "%s", plan.notes);
-    plan_free(&plan);
 }
 
 Test(console_repairs, slots_are_not_assigned_if_a_forgotten_node_was_seen_with_their_keys)

@@ -1,0 +1,89 @@
+/* The slots of the primary are counted in batches until one has keys, which usually takes one
+ * batch. A disconnected replica's keys don't change, so this is done once per disconnection.
+ * The counts are of database 0, so a replica with keys in others isn't asked. */
+#include "console/model/probe_shard_keys.h"
+
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/probe_record.h"
+#include "console/model/probe_state.h"
+#include <stdio.h>
+#include <string.h>
+
+enum { BATCH = 512 };
+
+static void probe_shard_keys_set(struct model_probe *probe, bool only_foreign)
+{
+    if (only_foreign || probe->node->has_only_foreign_keys)
+        probe_record_number(probe, RECORDING_FOREIGN_KEYS, only_foreign, "");
+    probe->node->has_only_foreign_keys = only_foreign;
+}
+
+static void probe_shard_keys_take(void *context, struct client_answer *answer);
+
+/* Returns false if no slot of the primary is left. */
+static bool probe_shard_keys_send_batch(struct model_probe *probe)
+{
+    struct probe_shard_keys *count = &probe->shard_keys;
+    for (; count->next_slot < SLOT_COUNT && count->waiting < BATCH; count->next_slot++) {
+        char slot[16];
+        if (!slot_set_has(&count->slots, count->next_slot))
+            continue;
+        snprintf(slot, sizeof slot, "%u", count->next_slot);
+        count->waiting++;
+        probe->waiting++;
+        probe->node->own_requests++;
+        client_node_send_words(probe->connection, probe->probing->limit_ms, probe_shard_keys_take,
+            probe, "CLUSTER", "COUNTKEYSINSLOT", slot, NULL);
+    }
+    return count->waiting > 0;
+}
+
+static void probe_shard_keys_take(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct probe_shard_keys *count = &probe->shard_keys;
+    count->may_have_keys |= answer->error != NULL || answer->reply->type != REDIS_REPLY_INTEGER ||
+                            answer->reply->integer != 0;
+    if (answer->result != CLIENT_ANSWERED)
+        count->primary = (struct node_id){ 0 }; /* so the next poll tries again */
+    if (--count->waiting == 0 && !count->may_have_keys && !probe_shard_keys_send_batch(probe))
+        probe_shard_keys_set(probe, true);
+    probe_count_answer(probe, PERMISSION_COUNT_KEYS, answer);
+}
+
+/* The slots that the replica knows as those of its primary, or as open. */
+static struct slot_set probe_shard_keys_find_slots(
+    const struct model_view *view, const struct node_id *primary)
+{
+    struct slot_set slots = { { 0 } };
+    const struct model_view_line *line = model_view_find(view, primary, 0);
+    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
+        slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
+    for (size_t i = 0; i < view->move_count && !slot_set_is_empty(&slots); i++)
+        slot_set_add(&slots, view->moves[i].slot);
+    return slots;
+}
+
+void probe_shard_keys_ask(struct model_probe *probe)
+{
+    struct model_node *node = probe->node;
+    const struct model_figures *figures = &node->figures;
+    struct probe_shard_keys *count = &probe->shard_keys;
+    if (!node->has_view || !figures->replica || figures->link_up || figures->loading ||
+        figures->keys <= 0 || model_node_has_databases(node)) {
+        count->primary = (struct node_id){ 0 };
+        probe_shard_keys_set(probe, false);
+        return;
+    }
+    const struct node_id *primary = &model_view_own(&node->view)->primary;
+    bool is_counted =
+        node_id_equal(&count->primary, primary) && strcmp(count->replid, figures->replid) == 0;
+    probe_shard_keys_set(probe, is_counted && node->has_only_foreign_keys);
+    if (is_counted)
+        return;
+    *count = (struct probe_shard_keys){ .primary = *primary,
+        .slots = probe_shard_keys_find_slots(&node->view, primary) };
+    memcpy(count->replid, figures->replid, sizeof count->replid);
+    probe_shard_keys_send_batch(probe);
+}

@@ -1,0 +1,25 @@
+/* Finds out whether the keys of a disconnected replica belong to its shard. After CLUSTER
+ * REPLICATE, it keeps those of its former shard until it has synchronized. The replication IDs show
+ * that only if the former primary has been seen. The result is model_node.has_only_foreign_keys. */
+#ifndef CONSOLE_MODEL_PROBE_SHARD_KEYS_H
+#define CONSOLE_MODEL_PROBE_SHARD_KEYS_H
+
+#include "common/node_id.h"
+#include "common/slot.h"
+#include <stdbool.h>
+
+struct model_probe;
+
+struct probe_shard_keys {
+    struct node_id primary; /* whose slots were counted last; empty: none */
+    char replid[41];        /* of the keys that the replica had then */
+    struct slot_set slots;  /* to count */
+    unsigned next_slot;     /* the first one that hasn't been requested */
+    unsigned waiting;       /* answers */
+    bool may_have_keys;     /* a slot has keys, or a count has failed */
+};
+
+/* To be called within a poll, after the reply to INFO. */
+void probe_shard_keys_ask(struct model_probe *probe);
+
+#endif
