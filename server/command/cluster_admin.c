@@ -12,6 +12,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
 #include "server/migration/slot_job.h"
+#include "server/request/pause.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -26,8 +27,9 @@ struct cluster_admin {
     struct async_reply *async_reply;
     cluster_admin_fn *run;
     bool ok;
-    bool again;     /* it has to wait for something: run it again */
-    bool has_reset; /* CLUSTER RESET: the reply waits until the keys are gone */
+    bool again;      /* it has to wait for something: run it again */
+    bool has_reset;  /* CLUSTER RESET: the reply waits until the keys are gone */
+    bool has_paused; /* see cluster_admin_pause_writes */
     struct error error;
     struct reply reply; /* used if ok is set; empty: +OK */
     /* Parsed arguments; `id` is a copy of what the client wrote. */
@@ -70,6 +72,18 @@ static void cluster_admin_run(struct cluster *cluster, int64_t now, void *arg)
     job->run(job, cluster, now);
 }
 
+/* For a command that a primary accepts only while it has no keys, or none in a slot. The workers
+ * accept writes until the new view is published, so a key that MIGRATE has just deleted from its
+ * source could arrive after the check. False: the job has to be run again. */
+static bool cluster_admin_pause_writes(struct cluster_admin *job, const struct cluster *cluster)
+{
+    if (!cluster_is_primary(cluster))
+        return true;
+    job->has_paused = pause_try_begin_beside_scripts(PAUSE_CLUSTER, true, INT64_MAX);
+    job->again = !job->has_paused;
+    return job->has_paused;
+}
+
 static void cluster_admin_keep_waiting(struct cluster *cluster, int64_t now, void *arg)
 {
 }
@@ -77,6 +91,9 @@ static void cluster_admin_keep_waiting(struct cluster *cluster, int64_t now, voi
 static void cluster_admin_finish(void *arg)
 {
     struct cluster_admin *job = arg;
+    if (job->has_paused)
+        pause_end(PAUSE_CLUSTER);
+    job->has_paused = false;
     if (job->again)
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
     else if (job->has_reset && bus_thread_is_emptying())
@@ -238,7 +255,8 @@ void cluster_admin_forget(struct call *call)
 static void cluster_admin_run_replicate(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->ok = cluster_replicate(cluster, job->id, now, &job->error);
+    if (cluster_admin_pause_writes(job, cluster))
+        job->ok = cluster_replicate(cluster, job->id, now, &job->error);
 }
 
 void cluster_admin_replicate(struct call *call)
@@ -338,7 +356,8 @@ void cluster_admin_delslotsrange(struct call *call)
 static void cluster_admin_run_flushslots(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->ok = cluster_flush_slots(cluster, now, &job->error);
+    if (cluster_admin_pause_writes(job, cluster))
+        job->ok = cluster_flush_slots(cluster, now, &job->error);
 }
 
 static void cluster_admin_run_confirm(
@@ -349,6 +368,15 @@ static void cluster_admin_run_confirm(
     job->again = now - job->begun < job->timeout;
     if (!job->again)
         job->ok = error_set(&job->error, "NOREPLICAS Not enough good replicas to write.");
+}
+
+/* Whether clients can create keys in the slot. In one that is migrating, they get ASK. */
+static bool cluster_admin_accepts_new_keys(unsigned slot)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool accepts = view->owner[slot] == view->myself && view->migrating_to[slot] == CLUSTER_NO_NODE;
+    current_view_release(view);
+    return accepts;
 }
 
 static void cluster_admin_run_setslot(
@@ -362,6 +390,10 @@ static void cluster_admin_run_setslot(
             "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
     if (job->ok)
         job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
+    if (job->ok && job->choice == CLUSTER_SETSLOT_NODE &&
+        cluster_admin_accepts_new_keys((unsigned)job->number) &&
+        !cluster_admin_pause_writes(job, cluster))
+        return;
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
@@ -472,7 +504,8 @@ void cluster_admin_failover(struct call *call)
 
 static void cluster_admin_run_reset(struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->has_reset = job->ok = cluster_reset(cluster, job->choice, now, &job->error);
+    if (cluster_admin_pause_writes(job, cluster))
+        job->has_reset = job->ok = cluster_reset(cluster, job->choice, now, &job->error);
 }
 
 void cluster_admin_reset(struct call *call)

@@ -97,7 +97,8 @@ bool pause_stops_begun_writes(void)
     if (!pause_is_on())
         return false;
     pthread_mutex_lock(&pause_mutex);
-    bool stops = pauses[PAUSE_RELOAD].until_ms || pauses[PAUSE_SHUTDOWN].is_final ||
+    bool stops = pauses[PAUSE_RELOAD].until_ms || pauses[PAUSE_CLUSTER].until_ms ||
+                 pauses[PAUSE_SHUTDOWN].is_final ||
                  (pauses[PAUSE_CLIENT].until_ms && !pauses[PAUSE_FAILOVER].until_ms);
     pthread_mutex_unlock(&pause_mutex);
     return stops;
@@ -109,7 +110,8 @@ void pause_append_info(struct buffer *out, int64_t now_ms)
     static const char *const reasons[PAUSE_PURPOSES] = { [PAUSE_CLIENT] = "client_pause",
         [PAUSE_FAILOVER] = "failover_in_progress",
         [PAUSE_SHUTDOWN] = "shutdown_in_progress",
-        [PAUSE_RELOAD] = "reload_in_progress" };
+        [PAUSE_RELOAD] = "reload_in_progress",
+        [PAUSE_CLUSTER] = "cluster_change_in_progress" };
     const char *reason = "none";
     int64_t until_ms = 0;
     bool all = false;

@@ -6,7 +6,14 @@
 #include "common/buffer.h"
 #include "server/request/condition.h"
 
-enum pause_purpose { PAUSE_CLIENT, PAUSE_FAILOVER, PAUSE_SHUTDOWN, PAUSE_RELOAD, PAUSE_PURPOSES };
+enum pause_purpose {
+    PAUSE_CLIENT,
+    PAUSE_FAILOVER,
+    PAUSE_SHUTDOWN,
+    PAUSE_RELOAD,
+    PAUSE_CLUSTER, /* a CLUSTER command that requires the node or a slot to stay empty */
+    PAUSE_PURPOSES
+};
 
 /* writes_only: reads continue. until_ms: Unix time. An existing pause becomes longer or
  * stricter, never shorter. Waits for a moment without commands (turn_stop_all). */

@@ -2,6 +2,7 @@
  * received. */
 #include "tests/integration/last_copy.h"
 
+#include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/wait.h"
 #include <unistd.h>
@@ -255,4 +256,35 @@ Test(last_copy_replica, replica_that_was_away_does_not_take_over)
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect(node_has_role(primary, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
+
+/* The command takes effect when nodes.conf is saved. A key that arrives before that would be
+ * deleted from its source, and then here. */
+Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
+    struct node *source = cluster->nodes[0];
+    bad_host_begin((struct bad_host){ 0 });
+    struct node *targets[2];
+    for (int i = 0; i < 2; i++) {
+        targets[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, targets[i]);
+        wait_until(20000, strstr(node_text(targets[i], "CLUSTER INFO"), "state:ok") != NULL);
+        node_expect(targets[i], "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    }
+    bad_host_end();
+    bad_host_change((struct bad_host){ .fsync_ms = 300 });
+    for (int i = 0; i < 2; i++) {
+        struct client *admin = client_open(node_port(targets[i]));
+        if (i == 0)
+            client_queue(admin, "CLUSTER REPLICATE %s", node_id(source));
+        else
+            client_queue(admin, "CLUSTER RESET");
+        client_flush(admin);
+        usleep(100000); /* any order must be safe; this is the one that wasn't */
+        node_expect(targets[i], "OK", "ASKING");
+        bool has_key = strcmp(node_text(targets[i], "SET {06S} v"), "OK") == 0;
+        client_expect_next(admin, has_key ? "-ERR *" : "OK");
+        client_close(admin);
+    }
 }
