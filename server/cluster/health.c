@@ -103,6 +103,22 @@ bool health_awaits_replica(const struct cluster *cluster)
     return false;
 }
 
+/* A replica that is about to replace this node doesn't ask for a synchronization, and asks for
+ * votes only after a delay. */
+bool health_may_hand_over(const struct cluster *cluster)
+{
+    if (cluster->now >= cluster->health.start_delay_end + REPLICA_DELAY + CLUSTER_FAILOVER_TIMEOUT)
+        return true;
+    uint64_t offset = cluster->host.replication(cluster->host.context).offset;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (health_is_in_shard(cluster, node) && node->offset > offset &&
+            !node_has(node, NODE_PFAIL | NODE_FAIL) && !cluster_has_replica(cluster, node, false))
+            return false;
+    }
+    return !health_awaits_replica(cluster);
+}
+
 static bool health_must_wait(const struct cluster *cluster)
 {
     const struct health *health = &cluster->health;

@@ -48,9 +48,8 @@ static struct message outgoing_make_header(
     snprintf(message.address.ip, sizeof(message.address.ip), "%s", cluster->config.announce_ip);
     if (owner != myself)
         message.primary = owner->id;
-    /* The candidate may be in sync with a primary that has lost data which another replica has. */
     if (node_is_primary(myself) && cluster->manual_failover.deadline != 0 &&
-        cluster->manual_failover.paused && !health_awaits_replica(cluster))
+        cluster->manual_failover.paused && health_may_hand_over(cluster))
         message.message_flags |= MESSAGE_PAUSED;
     return message;
 }

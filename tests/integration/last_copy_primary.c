@@ -716,15 +716,16 @@ Test(last_copy_primary, restarted_primary_waits_for_a_replica_that_missed_its_el
     node_resume(replica);
 }
 
-/* Two empty nodes are in sync with each other. */
-Test(last_copy_primary, restarted_primary_does_not_hand_over_while_it_waits, CASE_TEST)
+/* Two empty nodes are in sync with each other. The replica with the keys can't connect. */
+Test(last_copy_primary, restarted_primary_does_not_hand_over_past_a_better_replica, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 2, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3],
                 *empty = cluster->nodes[4];
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
-    node_pause(replica);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
     node_kill(empty);
     node_kill(primary);
     node_restart(empty);
@@ -732,9 +733,9 @@ Test(last_copy_primary, restarted_primary_does_not_hand_over_while_it_waits, CAS
     node_restart(primary);
     wait_until(20000, node_info_is(empty, "master_link_status", "up") &&
                           strcmp(node_text(empty, "CLUSTER FAILOVER"), "OK") == 0);
-    wait_until(20000, node_log_has(empty, "Received replication offset for paused master"));
-    cr_expect_geq(now_ms() - begun, 2400);
-    node_resume(replica);
+    wait_until(20000, node_log_has(empty, "Manual failover timed out") ||
+                          node_log_has(empty, "Received replication offset for paused master"));
+    cr_expect_geq(now_ms() - begun, 4900);
 }
 
 /* Its slots may look empty, so a tool would give them away without the keys. That the other replica
