@@ -207,6 +207,11 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
                !model_node_has_skipped_writes(replica) && !model_node_reads_all(primary, replica));
 }
 
+static const char *model_last_replid(const struct model_node *node)
+{
+    return node->figures_at != 0 ? node->figures.replid : node->last_seen.replid;
+}
+
 /* Until it has synchronized, it has the replication ID of its previous primary. */
 int model_find_former_primary(const struct model *model, const struct model_node *replica)
 {
@@ -214,17 +219,32 @@ int model_find_former_primary(const struct model *model, const struct model_node
     for (int i = 0; i < (int)model->node_count && own->replid[0] && !own->link_up; i++) {
         const struct model_node *other = model->nodes[i];
         if (other->slot_count > 0 && !node_id_equal(&other->id, &replica->primary) &&
-            strcmp(other->figures.replid, own->replid) == 0)
+            strcmp(model_last_replid(other), own->replid) == 0)
             return i;
     }
     return MODEL_NOBODY;
 }
 
+/* Keys outside the slots of its primary may also be from slots that this primary has given away, or
+ * is importing. */
+static bool model_has_foreign_keys(const struct model *model, const struct model_node *replica)
+{
+    if (!replica->has_foreign_keys || replica->figures.link_up || model_node_is_lost(replica))
+        return false;
+    int primary = model_find_id(model, &replica->primary);
+    if (primary == MODEL_NOBODY ||
+        strcmp(model_last_replid(model->nodes[primary]), replica->figures.replid) == 0)
+        return false;
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        if (model->slots[s].migrating_to == primary || model->slots[s].importing_at == primary)
+            return false;
+    return true;
+}
+
 bool model_has_other_data(const struct model *model, const struct model_node *replica)
 {
-    return (replica->has_only_foreign_keys && !replica->figures.link_up &&
-               !model_node_is_lost(replica)) ||
-           model_find_former_primary(model, replica) != MODEL_NOBODY;
+    return model_find_former_primary(model, replica) != MODEL_NOBODY ||
+           model_has_foreign_keys(model, replica);
 }
 
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)

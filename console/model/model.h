@@ -182,7 +182,7 @@ bool model_cannot_load(const struct model *model, const struct model_node *repli
 /* The primary of another shard whose data the replica has, because it has not synchronized with its
  * new primary yet; MODEL_NOBODY: there is none. */
 int model_find_former_primary(const struct model *model, const struct model_node *replica);
-/* Whether there is such a primary, or the replica has keys only in the slots of other shards. */
+/* Whether there is such a primary, or nearly all the replica's keys are in other shards' slots. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica);
 /* Whether `a` has more permanent keys than `b`, although both are at the same position of the same
  * replication stream: `b` has skipped writes. */

@@ -299,14 +299,14 @@ struct model_node {
     int64_t rated_at;        /* client_now() */
     int64_t own_requests;    /* of this console, answered since rated_at; not counted in ops */
     int64_t client_commands; /* of a replica, see probe_commands.h; -1: not known */
-    bool has_only_foreign_keys; /* a replica has keys, but none in its shard's slots */
-    double ops;                 /* client operations per second; -1: not known */
-    int64_t lag;                /* of a replica: bytes behind its primary; -1: not known */
-    int64_t lag_earlier;        /* the same some time ago; -1: not known */
-    int64_t clock_ahead;        /* ms that its clock is ahead of ours; 0: not known */
-    int64_t told_lag;           /* `lag` as its primary reports it; -1: waiting for a full sync */
-    int64_t told_lag_at;        /* client_now(); 0: its primary reports nothing */
-    bool syncs;                 /* a replica that is receiving or waiting for a full sync */
+    bool has_foreign_keys;   /* a replica has most of its keys outside its shard's slots */
+    double ops;              /* client operations per second; -1: not known */
+    int64_t lag;             /* of a replica: bytes behind its primary; -1: not known */
+    int64_t lag_earlier;     /* the same some time ago; -1: not known */
+    int64_t clock_ahead;     /* ms that its clock is ahead of ours; 0: not known */
+    int64_t told_lag;        /* `lag` as its primary reports it; -1: waiting for a full sync */
+    int64_t told_lag_at;     /* client_now(); 0: its primary reports nothing */
+    bool syncs;              /* a replica that is receiving or waiting for a full sync */
     /* For a replica that has begun a full sync and hasn't been connected since: its primary, and
      * how many full syncs that had served at the time. The ID is empty for other nodes. */
     struct node_id awaited;

@@ -1,6 +1,7 @@
-/* The slots of the primary are counted in batches until one has keys, which usually takes one
- * batch. A disconnected replica's keys don't change, so this is done once per disconnection.
- * The counts are of database 0, so a replica with keys in others isn't asked. */
+/* The slots of the primary are counted in batches until they have a tenth of the keys. A few
+ * prove nothing: slots may have moved between the two shards. A disconnected replica's keys don't
+ * change, so this is done once per disconnection. The counts are of database 0, so a replica with
+ * keys in others isn't asked. */
 #include "console/model/probe_shard_keys.h"
 
 #include "console/client/node.h"
@@ -10,13 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { BATCH = 512 };
+enum { BATCH = 512, SHARE = 10 };
 
-static void probe_shard_keys_set(struct model_probe *probe, bool only_foreign)
+static void probe_shard_keys_set(struct model_probe *probe, bool foreign)
 {
-    if (only_foreign || probe->node->has_only_foreign_keys)
-        probe_record_number(probe, RECORDING_FOREIGN_KEYS, only_foreign, "");
-    probe->node->has_only_foreign_keys = only_foreign;
+    if (foreign || probe->node->has_foreign_keys)
+        probe_record_number(probe, RECORDING_FOREIGN_KEYS, foreign, "");
+    probe->node->has_foreign_keys = foreign;
 }
 
 static void probe_shard_keys_take(void *context, struct client_answer *answer);
@@ -43,16 +44,19 @@ static void probe_shard_keys_take(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     struct probe_shard_keys *count = &probe->shard_keys;
-    count->may_have_keys |= answer->error != NULL || answer->reply->type != REDIS_REPLY_INTEGER ||
-                            answer->reply->integer != 0;
+    bool is_number = answer->error == NULL && answer->reply->type == REDIS_REPLY_INTEGER;
+    if (!is_number || answer->reply->integer >= count->missing)
+        count->missing = 0;
+    else if (answer->reply->integer > 0)
+        count->missing -= answer->reply->integer;
     if (answer->result != CLIENT_ANSWERED)
         count->primary = (struct node_id){ 0 }; /* so the next poll tries again */
-    if (--count->waiting == 0 && !count->may_have_keys && !probe_shard_keys_send_batch(probe))
+    if (--count->waiting == 0 && count->missing > 0 && !probe_shard_keys_send_batch(probe))
         probe_shard_keys_set(probe, true);
     probe_count_answer(probe, PERMISSION_COUNT_KEYS, answer);
 }
 
-/* The slots that the replica knows as those of its primary, or as open. */
+/* The slots that the replica knows as those of its primary. */
 static struct slot_set probe_shard_keys_find_slots(
     const struct model_view *view, const struct node_id *primary)
 {
@@ -60,8 +64,6 @@ static struct slot_set probe_shard_keys_find_slots(
     const struct model_view_line *line = model_view_find(view, primary, 0);
     for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
         slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
-    for (size_t i = 0; i < view->move_count && !slot_set_is_empty(&slots); i++)
-        slot_set_add(&slots, view->moves[i].slot);
     return slots;
 }
 
@@ -79,10 +81,11 @@ void probe_shard_keys_ask(struct model_probe *probe)
     const struct node_id *primary = &model_view_own(&node->view)->primary;
     bool is_counted =
         node_id_equal(&count->primary, primary) && strcmp(count->replid, figures->replid) == 0;
-    probe_shard_keys_set(probe, is_counted && node->has_only_foreign_keys);
+    probe_shard_keys_set(probe, is_counted && node->has_foreign_keys);
     if (is_counted)
         return;
     *count = (struct probe_shard_keys){ .primary = *primary,
+        .missing = figures->keys / SHARE + 1,
         .slots = probe_shard_keys_find_slots(&node->view, primary) };
     memcpy(count->replid, figures->replid, sizeof count->replid);
     probe_shard_keys_send_batch(probe);

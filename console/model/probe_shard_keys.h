@@ -1,6 +1,6 @@
 /* Finds out whether the keys of a disconnected replica belong to its shard. After CLUSTER
  * REPLICATE, it keeps those of its former shard until it has synchronized. The replication IDs show
- * that only if the former primary has been seen. The result is model_node.has_only_foreign_keys. */
+ * that only if the former primary has been seen. The result is model_node.has_foreign_keys. */
 #ifndef CONSOLE_MODEL_PROBE_SHARD_KEYS_H
 #define CONSOLE_MODEL_PROBE_SHARD_KEYS_H
 
@@ -16,7 +16,7 @@ struct probe_shard_keys {
     struct slot_set slots;  /* to count */
     unsigned next_slot;     /* the first one that hasn't been requested */
     unsigned waiting;       /* answers */
-    bool may_have_keys;     /* a slot has keys, or a count has failed */
+    int64_t missing;        /* keys to find before they count as its own; 0 also after an error */
 };
 
 /* To be called within a poll, after the reply to INFO. */

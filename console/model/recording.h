@@ -34,7 +34,7 @@ enum recording_kind {
     RECORDING_ANNOUNCED,       /* a number: model_node.at_announced */
     RECORDING_USERS,           /* see acl_users_write */
     RECORDING_JOBS,            /* see migration_job_summarize */
-    RECORDING_FOREIGN_KEYS,    /* a number: model_node.has_only_foreign_keys */
+    RECORDING_FOREIGN_KEYS,    /* a number: model_node.has_foreign_keys */
     RECORDING_KINDS
 };
 

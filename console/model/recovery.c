@@ -454,11 +454,12 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
-/* Whether the replica has only keys of other shards, and no primary is known to have them. */
+/* Whether the replica has keys of another shard that no running primary is known to have. */
 static bool recovery_has_unclaimed_keys(const struct model *model, const struct model_node *replica)
 {
-    return model_has_other_data(model, replica) &&
-           model_find_former_primary(model, replica) == MODEL_NOBODY;
+    int former = model_find_former_primary(model, replica);
+    return !model_node_is_lost(replica) && model_has_other_data(model, replica) &&
+           (former == MODEL_NOBODY || model_node_is_lost(model->nodes[former]));
 }
 
 static void recovery_add_other(
@@ -571,9 +572,11 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.copy = RECOVERY_OLD_COPY;
     recovery_add_former_replicas(&recovery, model, node);
     for (unsigned r = 0; r < lost_count; r++) /* even a full copy may have been lagging */
-        if (recovery.copy != RECOVERY_FULL_COPY || recovery_may_be_running(model->nodes[lost[r]]) ||
-            recovery_disk_of(model->nodes[lost[r]]) != RECOVERY_DISK_EMPTY)
-            recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
+        recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
+    for (unsigned r = 0; r < count && recovery.copy != RECOVERY_FULL_COPY; r++)
+        if (model_node_is_lost(model->nodes[replicas[r]]) && /* as after SHUTDOWN SAVE */
+            !recovery_may_have_data(model, model->nodes[replicas[r]]))
+            recovery_add_other(&recovery, replicas[r], RECOVERY_ON_DISK, false);
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;

@@ -85,7 +85,7 @@ struct finding_text recovery_describe_copy(
     struct format own, all, age;
     if (model_has_other_data(model, replica))
         text_print(text.text, sizeof text.text,
-            "%s has only the keys of another shard, because it has not synchronized yet",
+            "%s still has the keys of another shard, because it has not synchronized yet",
             name.text);
     else if (replica->figures_at == 0)
         text_print(
@@ -109,7 +109,7 @@ struct finding_text recovery_describe_copy(
     else if (recovery->copy == RECOVERY_OLD_COPY && replica->figures_at != 0 &&
              !replica->figures.link_up && replica->figures.link_down_for < 0)
         len += text_print(text.text + len, sizeof text.text - len,
-            ", but has not been connected since its start");
+            ", but has not been connected since its start or its last change of primary");
     if (model_node_has_skipped_writes(replica))
         len += text_print(text.text + len, sizeof text.text - len,
             " (it has rejected a replicated command, so some values may be outdated)");
@@ -167,18 +167,23 @@ struct finding_text recovery_describe_loss(
             json == REPLICA_JSON_LACKS ? "any JSON documents may be lost too"
                                        : "JSON documents may be lost or differ");
     int others[RECOVERY_OTHERS_MAX];
-    for (unsigned h = 0; h < recovery->other_count; h++)
-        others[h] = recovery->others[h].node;
-    int64_t last = recovery->other_count == 1 && recovery->others[0].place != RECOVERY_SET_ASIDE
-                       ? recovery_last_known(model->nodes[others[0]]).keys
-                       : 0;
+    unsigned count = 0;
+    int64_t last = 0;
+    for (unsigned h = 0; h < recovery->other_count; h++) {
+        const struct recovery_holder *holder = &recovery->others[h];
+        if (holder->node == recovery->replica)
+            continue;
+        others[count++] = holder->node;
+        last = count == 1 && holder->place != RECOVERY_SET_ASIDE
+                   ? recovery_last_known(model->nodes[holder->node]).keys
+                   : 0;
+    }
     struct format keys;
-    if (recovery->other_count > 0)
+    if (count > 0)
         text_print(text.text + len, sizeof text.text - len,
             " (%s%s%s%s may have other keys: see slotctl check first)",
-            recovery_name_nodes(model, others, recovery->other_count).text,
-            last > 0 ? ", last seen with " : "", last > 0 ? format_keys(&keys, last) : "",
-            last > 0 ? "," : "");
+            recovery_name_nodes(model, others, count).text, last > 0 ? ", last seen with " : "",
+            last > 0 ? format_keys(&keys, last) : "", last > 0 ? "," : "");
     return text;
 }
 

@@ -101,7 +101,7 @@ static void replay_take_from_node(
         model->nodes[node]->at_announced = (enum model_announced)replay_number(entry->text, &rest);
         break;
     case RECORDING_FOREIGN_KEYS:
-        model->nodes[node]->has_only_foreign_keys = replay_number(entry->text, &rest) != 0;
+        model->nodes[node]->has_foreign_keys = replay_number(entry->text, &rest) != 0;
         break;
     case RECORDING_SHARDS:
         model_shards_add_lost(model, entry->text);

@@ -215,7 +215,7 @@ static void replica_with_other_data_does_not_take_over(void)
     node_pause(replica);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --takeover", node_port(other), node_port(moved)), 1);
-    cr_expect(slotctl_printed("has only the keys of another shard"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("still has the keys of another shard"), "%s", slotctl_output);
     node_resume(replica);
     wait_until(20000, !cluster_sees(other, replica, "fail"));
     cr_expect_eq(

@@ -367,8 +367,26 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
     recovery = recovery_find(model, primary, MODEL_NOBODY);
     cr_expect_eq(recovery.copy, RECOVERY_NO_COPY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
-    cr_expect_str_eq(loss.text, "7004 has only the keys of another shard, because it has not "
+    cr_expect_str_eq(loss.text, "7004 still has the keys of another shard, because it has not "
                                 "synchronized yet; the keys of 7001 are lost");
+}
+
+Test(console_recovery, keys_outside_the_slots_of_a_shard_may_still_be_its_own)
+{
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)],
+                      *other = model->nodes[fake_cluster_find(model, 7002)];
+    set_replica(ALL, "master_replid:old");
+    replica->has_foreign_keys = true;
+    cr_expect(model_has_other_data(model, replica));
+    model->open = 1;
+    model->slots[6000].migrating_to = fake_cluster_find(model, 7001);
+    cr_expect_not(model_has_other_data(model, replica), "its primary is importing a slot");
+    model->open = 0;
+    fake_cluster_say(model, 7001, "master_replid:old");
+    cr_expect_not(model_has_other_data(model, replica), "its primary has given slots away");
+    other->figures_at = 0;
+    strcpy(other->last_seen.replid, "old");
+    cr_expect(model_has_other_data(model, replica), "an earlier run has seen its former primary");
 }
 
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
