@@ -190,6 +190,8 @@ static void import_take_in_bus(struct cluster *cluster, int64_t now, void *arg)
     struct import *import = arg;
     struct slot_job *job = import->job;
     struct error error;
+    if (bus_thread_is_emptying())
+        slot_job_stop(job, "The target is still deleting its keys after CLUSTER RESET");
     if (job->stopped)
         return;
     enum handover_result result = handover_take(cluster, &job->spec.source, &job->spec.slots,

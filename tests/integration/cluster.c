@@ -154,6 +154,7 @@ Test(cluster, replica_that_is_reset_serves_none_of_its_old_keys)
     wait_until(20000, node_log_has(replica, "it runs"));
     cr_assert(client_queue(admin, "CLUSTER RESET") && client_flush(admin));
     wait_until(20000, info_number(node_text(replica, "CLUSTER INFO"), "cluster_known_nodes") == 1);
+    node_expect(replica, "-ERR This node is still deleting*", "CLUSTER SETSLOT 0 STABLE");
     node_expect(replica, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
     wait_until(20000, strcmp(node_text(replica, "SCRIPT KILL"), "OK") == 0);
     client_expect_next(admin, "OK");
