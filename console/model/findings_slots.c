@@ -247,7 +247,9 @@ static void findings_find_not_served(
             alone ? ", and none of its replicas is reachable" : "");
         finding_set_slots(finding, &node->slots);
         finding->explains = true;
-        if (node->misplaced)
+        if (model_node_responds(node) && node->figures.loading)
+            recovery_advise_on_loading(finding, model, i);
+        else if (node->misplaced)
             finding_advise(finding, "%s", findings_announce_advice);
         else if (node->blocked)
             finding_advise(finding,

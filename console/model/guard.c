@@ -236,7 +236,7 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
     if (guard_has_surplus(model, node))
         return guard_fail_surplus(model, node, error);
-    if (!lost && recovery_risks_sync(model, node))
+    if (!lost && !model->nodes[primary]->figures.loading && recovery_risks_sync(model, node))
         return guard_fail_sync(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
@@ -546,9 +546,11 @@ static bool guard_check_hand_over(
     if (node->figures_at != 0 && !node->figures.link_up &&
         !capacity_lacks_database(node, model->nodes[primary]))
         return error_set(error,
-            "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
-            "reconnects; slotctl check may show the cause",
-            name.text, finding_node_name(model, primary).text);
+            "%s is not connected to its primary %s, so the primary can't hand over: %s", name.text,
+            finding_node_name(model, primary).text,
+            recovery_risks_sync(model, replica)
+                ? "see slotctl check now, because reconnecting may delete the replica's keys"
+                : "wait until it reconnects; slotctl check may show the cause");
     if (!guard_check_followers(model, primary, error) ||
         !guard_check_json(model, replica, primary, error) ||
         !guard_check_inherits_moves(model, replica, primary, error) ||

@@ -207,9 +207,12 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
                !model_node_has_skipped_writes(replica) && !model_node_reads_all(primary, replica));
 }
 
+/* Of a primary. One that was last seen as a replica may have been in another shard then. */
 static const char *model_last_replid(const struct model_node *node)
 {
-    return node->figures_at != 0 ? node->figures.replid : node->last_seen.replid;
+    if (node->figures_at != 0)
+        return node->figures.replica ? "" : node->figures.replid;
+    return node->last_seen.is_replica || node->last_seen.slots == 0 ? "" : node->last_seen.replid;
 }
 
 /* Until it has synchronized, it has the replication ID of its previous primary. */
@@ -232,7 +235,7 @@ static bool model_has_foreign_keys(const struct model *model, const struct model
     if (!replica->has_foreign_keys || replica->figures.link_up || model_node_is_lost(replica))
         return false;
     int primary = model_find_id(model, &replica->primary);
-    if (primary == MODEL_NOBODY ||
+    if (primary == MODEL_NOBODY || replica->figures.replid[0] == '\0' ||
         strcmp(model_last_replid(model->nodes[primary]), replica->figures.replid) == 0)
         return false;
     for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)

@@ -351,6 +351,16 @@ bool recovery_is_last_copy(const struct model *model, int replica)
                                   recovery_came_back_empty(primary, node));
 }
 
+bool recovery_awaits_loading_primary(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && model_node_responds(model->nodes[primary]) &&
+           model->nodes[primary]->figures.loading && finding_has_figures(node) &&
+           !model_node_is_slotd(node) && !node->figures.link_up && node->figures.keys > 0 &&
+           !model_has_other_data(model, node);
+}
+
 bool recovery_risks_sync(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -362,7 +372,8 @@ bool recovery_risks_sync(const struct model *model, int replica)
         primary->contact == MODEL_TLS_REFUSED || primary->health == MODEL_HIDDEN)
         return finding_has_figures(node) && !node->figures.link_up && !node->syncs &&
                node->figures.keys > 0;
-    return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica);
+    return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
+           recovery_awaits_loading_primary(model, replica);
 }
 
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
@@ -460,6 +471,16 @@ static bool recovery_has_unclaimed_keys(const struct model *model, const struct 
     int former = model_find_former_primary(model, replica);
     return !model_node_is_lost(replica) && model_has_other_data(model, replica) &&
            (former == MODEL_NOBODY || model_node_is_lost(model->nodes[former]));
+}
+
+/* Whether a replica that can't serve the keys may still have a file with them: from SHUTDOWN SAVE,
+ * or from before a synchronization that has failed. */
+static bool recovery_may_have_old_file(const struct model *model, const struct model_node *replica)
+{
+    if (model_node_is_lost(replica))
+        return !recovery_may_have_data(model, replica);
+    return replica->figures.keys == 0 && replica->figures.link_down_for >= 0 &&
+           recovery_disk_of(replica) != RECOVERY_DISK_EMPTY;
 }
 
 static void recovery_add_other(
@@ -574,8 +595,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     for (unsigned r = 0; r < lost_count; r++) /* even a full copy may have been lagging */
         recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
     for (unsigned r = 0; r < count && recovery.copy != RECOVERY_FULL_COPY; r++)
-        if (model_node_is_lost(model->nodes[replicas[r]]) && /* as after SHUTDOWN SAVE */
-            !recovery_may_have_data(model, model->nodes[replicas[r]]))
+        if (recovery_may_have_old_file(model, model->nodes[replicas[r]]))
             recovery_add_other(&recovery, replicas[r], RECOVERY_ON_DISK, false);
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =

@@ -83,10 +83,15 @@ struct finding_text recovery_describe_copy(
                             *replica = model->nodes[recovery->replica];
     struct finding_text text, name = finding_node_name(model, recovery->replica);
     struct format own, all, age;
-    if (model_has_other_data(model, replica))
+    if (model_find_former_primary(model, replica) != MODEL_NOBODY)
         text_print(text.text, sizeof text.text,
             "%s still has the keys of another shard, because it has not synchronized yet",
             name.text);
+    else if (model_has_other_data(model, replica))
+        text_print(text.text, sizeof text.text,
+            "%s has %s, but nearly all are in the slots of other shards, so it may not have "
+            "synchronized yet",
+            name.text, format_keys(&all, replica->figures.keys));
     else if (replica->figures_at == 0)
         text_print(
             text.text, sizeof text.text, "%s doesn't report how many keys it has", name.text);
@@ -238,7 +243,9 @@ struct finding_text recovery_describe_alternative(
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         text_print(name.text, sizeof name.text, "%s%s",
-            recovery->copy == RECOVERY_NO_COPY ? "" : "back up the replica's keys, and ",
+            recovery->other_count > 0            ? "make the backups that slotctl check lists, and "
+            : recovery->copy == RECOVERY_NO_COPY ? ""
+                                                 : "back up the replica's keys, and ",
             recovery_describe_start(model, primary).text);
     } else if (model->nodes[primary]->figures.aof == MODEL_AOF_UNCERTAIN &&
                recovery->copy == RECOVERY_FULL_COPY) {
@@ -485,6 +492,19 @@ void recovery_advise_on_stuck(struct finding *finding, const struct model *model
         "memory",
         backup.text, backup.text[0] != '\0' ? ". Then " : "", aof.text,
         finding_node_name(model, stuck).text, finding_stuck_reasons);
+}
+
+void recovery_advise_on_loading(struct finding *finding, const struct model *model, int primary)
+{
+    int replica = model_find_replica(model, primary, recovery_awaits_loading_primary);
+    if (replica == MODEL_NOBODY)
+        return;
+    finding_advise(finding,
+        "if %s was killed, and is loading an RDB file, it is safer to let %s take over before it "
+        "has finished: %s failover %s --takeover --accept-loss. Otherwise wait",
+        finding_node_name(model, primary).text, finding_node_name(model, replica).text,
+        finding_command(model, model->nodes[replica]).text, finding_node_name(model, replica).text);
+    recovery_backup_advise_first(finding, model, primary);
 }
 
 /* Restarting such a node would destroy what it has. Empty: there is none. */

@@ -196,7 +196,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         if (capacity_to_evict(model->nodes[replica]) > 0)
             plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
         else if (!model_node_is_lost(model->nodes[primary]) &&
-                 !recovery_is_last_copy(model, replica) && risk.text[0] == '\0' &&
+                 !recovery_risks_sync(model, replica) && risk.text[0] == '\0' &&
                  !model_node_has_disk_error(model->nodes[replica]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
@@ -242,6 +242,8 @@ bool plan_failover_check_consent(
                recovery_describe_loss(model, primary, &recovery).text,
                model_node_is_lost(model->nodes[primary])
                    ? recovery_describe_alternative(model, primary, &recovery).text
+               : recovery_risks_sync(model, replica)
+                   ? "see slotctl check first, because waiting may lose the replica's keys instead"
                    : "it is safer to let the replica synchronize first");
 }
 

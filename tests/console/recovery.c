@@ -323,7 +323,7 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_is_no_last_copy,
         "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("the keys of another shard"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("in the slots of other shards"), "%s", slotctl_output);
 }
 
 /* Replicas of Redis copy a primary that has come back without its data. */

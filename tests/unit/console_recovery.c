@@ -385,8 +385,29 @@ Test(console_recovery, keys_outside_the_slots_of_a_shard_may_still_be_its_own)
     fake_cluster_say(model, 7001, "master_replid:old");
     cr_expect_not(model_has_other_data(model, replica), "its primary has given slots away");
     other->figures_at = 0;
-    strcpy(other->last_seen.replid, "old");
+    other->last_seen = (struct model_last_seen){ .replid = "old", .slots = 1 };
     cr_expect(model_has_other_data(model, replica), "an earlier run has seen its former primary");
+    other->last_seen.slots = 0;
+    cr_expect_not(model_has_other_data(model, replica), "that node was its sibling then");
+}
+
+Test(console_recovery, the_keys_of_a_replica_are_saved_while_its_primary_is_loading)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_silence(model, 7004);
+    set_replica(ALL, "redis_version:8.0.2\r\nmaster_link_down_since_seconds:20");
+    fake_cluster_say(model, 7001, "redis_version:8.0.2\r\nloading:1\r\n");
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "first run SAVE on 7005") == advice &&
+                  strstr(advice, "failover 7005 --takeover"),
+        "%s", advice);
+    cr_assert(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
+                  RECOVERY_OLD_COPY, &plan, &error),
+        "%s", error.text);
+    cr_expect_null(strstr(plan.notes, "nothing would be lost"), "%s", plan.notes);
+    plan_free(&plan);
 }
 
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
@@ -1355,29 +1376,17 @@ Test(console_recovery, the_rdb_file_of_a_primary_may_have_more_than_a_full_copy)
 
 Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
 {
-    static const struct {
-        const char *appendfsync;
-        int offset;
-        const char *advice, *alternative;
-    } cases[] = {
-        { "everysec", 500, "run SAVE on 7005", "it is safer to back up the replica's keys" },
-        { "everysec", 100, "run SAVE on 7005", "it is safer to back up the replica's keys" },
-        { "no", 99, "run SAVE on 7005", "it is safer to back up the replica's keys" },
-        { "always", 500, "run SAVE on 7005", "it is safer to back up the replica's keys" },
-    };
-    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+    for (int offset = 99; offset <= 101; offset++) {
         struct plan plan;
         struct error error;
         int primary = lose_at_offset_100(&disks[2]);
-        setting_keep(
-            &model->nodes[primary]->settings, BYTES("appendfsync"), bytes_of(cases[c].appendfsync));
-        set_offset(7005, cases[c].offset, ALL);
+        setting_keep(&model->nodes[primary]->settings, BYTES("appendfsync"), BYTES("always"));
+        set_offset(7005, offset, ALL);
         findings_update(model, model->merged_at, model->merged_wall);
         const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
-        cr_expect_eq(
-            strstr(finding->advice, cases[c].advice), finding->advice, "%s", finding->advice);
-        expect_plan_refused(
-            plan_repair(model, finding, NULL, &plan, &error), &error, cases[c].alternative);
+        cr_expect(is_backed_up(finding->advice, 7005), "%s", finding->advice);
+        cr_expect_not(plan_repair(model, finding, NULL, &plan, &error));
+        cr_expect_not_null(strstr(error.text, ", and start 7001 again"), "%s", error.text);
     }
     lose(servers[1], &disks[2], &copies[0], 2, false);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
