@@ -16,6 +16,7 @@
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
+#include "console/model/lost_keys.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
@@ -315,12 +316,31 @@ static bool rolling_needs_sync(const struct rolling *rolling)
                rolling_sync_is_needed(rolling->cli->model, id));
 }
 
+static bool rolling_has_compared_keys(void *context)
+{
+    return !lost_keys_are_in_doubt(context);
+}
+
+/* A primary may crash while its only replica is being restarted. Further restarts could then
+ * overwrite the files that still have its keys. */
+static int rolling_check_losses(struct cli *cli, int64_t since)
+{
+    enum { LIMIT_MS = 15000 };
+    const struct model_log *log = &cli->model->log;
+    client_run_until(cli->client, rolling_has_compared_keys, cli->model, LIMIT_MS);
+    for (unsigned i = 0; i < log->loss_count; i++)
+        if (log->losses[i].wall >= since)
+            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
+    return CLI_DONE;
+}
+
 static int rolling_do_node(struct rolling *rolling)
 {
     struct cli *cli = rolling->cli;
     const struct cli_node *node = &rolling->nodes->items[rolling->done];
     const char *program = rolling->arguments->values[ROLLING_TO];
     char **words = rolling_words(rolling->arguments, node);
+    int64_t begun = client_wall_clock();
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
     if (code == CLI_DONE)
@@ -341,6 +361,8 @@ static int rolling_do_node(struct rolling *rolling)
     rolling_free_words(words);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
+    if (code == CLI_DONE)
+        code = rolling_check_losses(cli, begun);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
     rolling_sync_expect(cli->model, &node->id, false);

@@ -180,6 +180,15 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
     }
 }
 
+bool lost_keys_are_in_doubt(const struct model *model)
+{
+    for (size_t i = 0; i < model->shard_count; i++)
+        if (model->shards[i].number < model->shard_keys_count &&
+            model->shard_keys[model->shards[i].number].missing_since != 0)
+            return true;
+    return false;
+}
+
 /* --- Between two runs of slotctl ---
  *
  * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported

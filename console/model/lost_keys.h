@@ -10,6 +10,8 @@ struct model_shard_keys;
 /* Compares the keys of all shards with those that their previous primary process had. Needs the
  * sums of the shards. Logs an event for each loss. */
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
+/* Whether a shard lacks keys that will be logged as lost unless a replica takes over soon. */
+bool lost_keys_are_in_doubt(const struct model *model);
 
 enum lost_keys_result {
     LOST_KEYS_NONE,      /* or none that is distinguishable from deletions by clients */

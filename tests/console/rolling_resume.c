@@ -1,4 +1,6 @@
 /* How a `slotctl rolling` that has failed is finished. */
+#include "tests/support/choice.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
@@ -126,4 +128,28 @@ Test(console_rolling_resume, nohup_protects_slotctl_and_its_command)
             "sh -c 'exec nohup %s -p %d --yes rolling --at %d sh -c \"kill -HUP $$ \\$$\"'",
             console_path(), cluster_first_port(cluster), node_port(cluster->nodes[1])),
         0, "%s", output);
+}
+
+/* The primary crashes while its only replica is being restarted, and neither saves anything. */
+Test(console_rolling_resume, stops_when_a_shard_has_lost_its_keys, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *flag = scratch_printf("%s/flag", scratch_folder()),
+               *output = scratch_printf("%s/output", scratch_folder());
+    int status;
+    cluster_fill(cluster, "k", 900);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes rolling sh -c 'touch %s; while test -e %s; do sleep 0.1; done'",
+            node_port(primary), flag, flag));
+    wait_until(30000, file_exists(flag));
+    node_kill(replica);
+    node_kill(primary);
+    node_restart(primary);
+    node_restart(replica);
+    unlink(flag);
+    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect_eq(WEXITSTATUS(status), 1);
+    cr_expect_not_null(
+        strstr(file_read(output, NULL), "has lost 900"), "%s", file_read(output, NULL));
 }
