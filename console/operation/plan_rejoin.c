@@ -10,6 +10,7 @@
 #include "console/model/guard.h"
 #include "console/model/majority.h"
 #include "console/model/recovery_text.h"
+#include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
 
 struct rejoin {
@@ -285,6 +286,31 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
         other.text);
 }
 
+static bool plan_rejoin_will_stand(const struct model *model, int replica)
+{
+    return takeover_will_stand(model, model->nodes[replica]);
+}
+
+/* A replica that is elected while the node joins gets the same config epoch, and one of the two
+ * then deletes its keys. Without an address, the old ID never becomes suspect if it isn't yet. */
+static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model *model = rejoin->model;
+    int replica = model_find_replica(model, rejoin->old, plan_rejoin_will_stand);
+    bool is_suspect = false;
+    int64_t age;
+    for (int i = 0; i < (int)model->node_count; i++)
+        is_suspect |= model_opinion(model, i, rejoin->old, &age) >= MODEL_THINKS_PFAIL;
+    if (replica == MODEL_NOBODY || !is_suspect || !recovery->has_votes ||
+        takeover_is_overdue(model, model->nodes[rejoin->old]))
+        return true;
+    return error_set(rejoin->error,
+        "replica %s may be elected in place of %s at any moment. Wait for that, and repeat this "
+        "command. If it doesn't happen, first run CONFIG SET cluster-replica-no-failover yes on "
+        "the replica, and undo that afterwards",
+        finding_node_name(model, replica).text, finding_node_name(model, rejoin->old).text);
+}
+
 /* The old ID still has its slots. They go to the node that has the newest keys. */
 static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
@@ -313,6 +339,8 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
             "gone, or has lost its nodes.conf too, copy what is left of its files, and repeat this "
             "command with --accept-loss",
             finding_node_name(model, recovery.lost_replica).text, name.text);
+    if (!plan_rejoin_check_election(rejoin, &recovery))
+        return false;
     plan_rejoin_as_primary(rejoin);
     if (is_newest)
         plan_note(
