@@ -276,7 +276,11 @@ static void findings_find_loading(
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
-        finding_advise(finding, "wait: it resumes replication when it has loaded its data");
+        finding_advise(finding, "%s",
+            node->has_view
+                ? "wait: it resumes replication when it has loaded its data"
+                : "run slotctl check with another node now: if this one is a primary, its replicas "
+                  "may replace their keys with whatever it loads");
     }
 }
 

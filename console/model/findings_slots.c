@@ -7,6 +7,7 @@
 #include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/model/slots.h"
 #include "console/model/takeover.h"
@@ -230,6 +231,15 @@ static void findings_advise_takeover(
         finding_advise(finding, "%s. After that, %s", first.text, then);
 }
 
+/* Its files may be older or newer than the data of its replicas. With a backup of these, waiting
+ * loses neither. */
+static void findings_advise_on_loading(
+    struct finding *finding, const struct model *model, int primary)
+{
+    finding_advise(finding, "wait until %s has loaded its data", finding->name);
+    recovery_backup_advise_first(finding, model, primary);
+}
+
 static void findings_find_not_served(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -248,7 +258,7 @@ static void findings_find_not_served(
         finding_set_slots(finding, &node->slots);
         finding->explains = true;
         if (model_node_responds(node) && node->figures.loading)
-            recovery_advise_on_loading(finding, model, i);
+            findings_advise_on_loading(finding, model, i);
         else if (node->misplaced)
             finding_advise(finding, "%s", findings_announce_advice);
         else if (node->blocked)

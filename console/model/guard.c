@@ -236,7 +236,7 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
     if (guard_has_surplus(model, node))
         return guard_fail_surplus(model, node, error);
-    if (!lost && !model->nodes[primary]->figures.loading && recovery_risks_sync(model, node))
+    if (!lost && recovery_risks_sync(model, node))
         return guard_fail_sync(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",

@@ -322,7 +322,8 @@ bool recovery_has_orphaned_keys(const struct model *model, int replica)
         const struct model_figures *its = &model->nodes[i]->figures;
         if (finding_has_figures(model->nodes[i]) && !its->replica &&
             (strcmp(its->replid, node->figures.replid) == 0 ||
-                strcmp(its->replid2, node->figures.replid) == 0))
+                (strcmp(its->replid2, node->figures.replid) == 0 &&
+                    recovery_count_missed_bytes(its, &node->figures) <= 0)))
             return false;
     }
     return true;
@@ -351,7 +352,9 @@ bool recovery_is_last_copy(const struct model *model, int replica)
                                   recovery_came_back_empty(primary, node));
 }
 
-bool recovery_awaits_loading_primary(const struct model *model, int replica)
+/* A replica of Redis or Valkey will replace its keys with whatever its primary is loading. slotd
+ * compares the two first. */
+static bool recovery_awaits_loading_primary(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;

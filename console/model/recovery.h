@@ -117,12 +117,9 @@ bool recovery_is_last_copy(const struct model *model, int replica);
  * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
-/* Whether the replica is about to synchronize with a primary that answers, and has keys from a
- * history that no such primary has. It may have come from a shard that has lost them since. */
+/* Whether the replica is about to synchronize with a primary that answers, and has writes that
+ * no such primary has. It may have come from a shard that has lost them since. */
 bool recovery_has_orphaned_keys(const struct model *model, int replica);
-/* Whether this replica of Redis or Valkey has keys that it will replace with whatever its primary
- * is loading now. A slotd replica compares the two first. */
-bool recovery_awaits_loading_primary(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
  * or is the last copy, or its primary is running but can't say yet what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);

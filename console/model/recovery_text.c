@@ -494,19 +494,6 @@ void recovery_advise_on_stuck(struct finding *finding, const struct model *model
         finding_node_name(model, stuck).text, finding_stuck_reasons);
 }
 
-void recovery_advise_on_loading(struct finding *finding, const struct model *model, int primary)
-{
-    int replica = model_find_replica(model, primary, recovery_awaits_loading_primary);
-    if (replica == MODEL_NOBODY)
-        return;
-    finding_advise(finding,
-        "if %s was killed, and is loading an RDB file, it is safer to let %s take over before it "
-        "has finished: %s failover %s --takeover --accept-loss. Otherwise wait",
-        finding_node_name(model, primary).text, finding_node_name(model, replica).text,
-        finding_command(model, model->nodes[replica]).text, finding_node_name(model, replica).text);
-    recovery_backup_advise_first(finding, model, primary);
-}
-
 /* Restarting such a node would destroy what it has. Empty: there is none. */
 static struct finding_text recovery_advise_on_unreachable(
     const struct model *model, int primary, const struct recovery *recovery)

@@ -38,8 +38,6 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     const char *command, char *text, size_t size);
 /* Sets the advice for a node without slots that accepts connections, but doesn't answer. */
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index);
-/* For a primary that is loading its data; no advice if waiting is safe. */
-void recovery_advise_on_loading(struct finding *finding, const struct model *model, int primary);
 /* For a lost primary whose shard depends on a node that hangs, which may be that primary. */
 void recovery_advise_on_stuck(struct finding *finding, const struct model *model, int primary,
     int stuck, const struct recovery *recovery);

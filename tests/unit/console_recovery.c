@@ -400,8 +400,7 @@ Test(console_recovery, the_keys_of_a_replica_are_saved_while_its_primary_is_load
     fake_cluster_say(model, 7001, "redis_version:8.0.2\r\nloading:1\r\n");
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "first run SAVE on 7005") == advice &&
-                  strstr(advice, "failover 7005 --takeover"),
+    cr_expect(strstr(advice, "first run SAVE on 7005") == advice && strstr(advice, "Then wait"),
         "%s", advice);
     cr_assert(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
                   RECOVERY_OLD_COPY, &plan, &error),
@@ -443,6 +442,11 @@ Test(console_recovery, a_former_replica_with_the_keys_is_named)
     cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
     lose_after_a_move("role:master", "master_replid:own");
     expect_recovery_advice("run SAVE on 7005", true);
+    for (int end = 50; end <= 100; end += 50) { /* its former primary is back, from an RDB file */
+        fake_cluster_say(
+            model, 7003, scratch_printf("master_replid2:own\r\nsecond_repl_offset:%d\r\n", end));
+        cr_expect_eq(recovery_has_orphaned_keys(model, fake_cluster_find(model, 7005)), end < 100);
+    }
     lose_after_a_move("master_replid:own", "master_replid:other");
     expect_recovery_advice("7005", false);
     lose_after_a_move("master_replid:own",
@@ -1061,7 +1065,7 @@ Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
         fake_cluster_say(model, 7001, "master_replid:new\r\n");
         expect_guard(request, "its primary 7001 has only 0");
         fake_cluster_say(model, 7001, "master_replid:new\r\nloading:1\r\n");
-        expect_guard(request, "still loading");
+        expect_guard(request, "may have writes that its primary 7001 lacks");
         fake_cluster_silence(model, 7001);
         expect_guard(request, "may have the only copy");
     }
@@ -1208,6 +1212,28 @@ Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_mo
     fake_cluster_say(model, 7005, "role:slave\r\nmaster_link_status:up\r\n");
     model->nodes[primary]->figures.keys = 0;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_NO_COPY);
+}
+
+Test(console_recovery, a_node_does_not_take_its_old_slots_during_an_election)
+{
+    struct address address = { .ip = "127.0.0.1", .port = 7009 };
+    struct plan plan;
+    struct error error;
+    lose(servers[1], &disks[0], &copies[2], 1, true);
+    fake_cluster_add_empty(model, 8, address.ip, address.port);
+    fake_cluster_report_failed(model, 7001, true);
+    fake_cluster_update(model);
+    int old = fake_cluster_find(model, 7001);
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    model->nodes[old]->address.port = 0;
+    model->nodes[old]->lost_at = model->nodes[old]->heard_at = model->merged_at;
+    replica->figures.link_down_for = 1;
+    replica->no_failover = false;
+    expect_plan_refused(
+        plan_rejoin(model, old, &address, true, &plan, &error), &error, "may be elected");
+    replica->no_failover = true;
+    cr_assert(plan_rejoin(model, old, &address, true, &plan, &error), "%s", error.text);
+    plan_free(&plan);
 }
 
 /* 7001 was restarted in an empty directory, as 7009. Its replica may have copied that node. */
