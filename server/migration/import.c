@@ -5,6 +5,7 @@
 #include "server/migration/import.h"
 
 #include "common/number.h"
+#include "server/cluster/bus_thread.h"
 #include "server/cluster/current_view.h"
 #include "server/cluster/handover.h"
 #include "server/config/config.h"
