@@ -389,7 +389,10 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
     model_node_name(cli->model, old, old_name, sizeof old_name);
     address_format(new_name, &replacement.address);
     if (address_equal(&node->address, &replacement.address))
-        return cli_fail(cli, CLI_USAGE, "%s can't replace itself", old_name);
+        return cli_fail(cli, CLI_USAGE,
+            "%s can't replace itself. If it has just been started without its nodes.conf, try "
+            "again in a few seconds",
+            old_name);
     /* The checks ask all nodes again, after which `node` may be gone. */
     bool replica = node->replica, has_slots = node->slot_count > 0;
     bool returns = node->address.port == 0;

@@ -20,6 +20,7 @@
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
@@ -328,9 +329,13 @@ static int rolling_check_losses(struct cli *cli, int64_t since)
     enum { LIMIT_MS = 15000 };
     const struct model_log *log = &cli->model->log;
     client_run_until(cli->client, rolling_has_compared_keys, cli->model, LIMIT_MS);
-    for (unsigned i = 0; i < log->loss_count; i++)
-        if (log->losses[i].wall >= since)
-            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
+    for (unsigned i = 0; i < log->loss_count; i++) {
+        if (log->losses[i].wall < since)
+            continue;
+        struct model_event loss = log->losses[i];
+        last_seen_update(cli->model, false); /* so that `check` reports it */
+        return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", loss.text);
+    }
     return CLI_DONE;
 }
 

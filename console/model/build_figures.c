@@ -295,7 +295,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     build_read_tls(info, figures);
     build_read_aof(info, figures);
     int64_t processed = reply_field_number(info, "slave_repl_offset", -1);
-    if (processed >= 0)
+    if (processed > 1) /* Valkey reports 1 after CLUSTER REPLICATE, although it has its old data */
         figures->offset = processed;
     struct bytes value;
     figures->replica = reply_field(info, "role", &value) && bytes_is(value, "slave");

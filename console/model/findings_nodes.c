@@ -277,7 +277,7 @@ static void findings_find_loading(
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
         finding_advise(finding, "%s",
-            node->has_view
+            model->node_count > 1
                 ? "wait: it resumes replication when it has loaded its data"
                 : "run slotctl check with another node now: if this one is a primary, its replicas "
                   "may replace their keys with whatever it loads");

@@ -322,7 +322,7 @@ bool recovery_has_orphaned_keys(const struct model *model, int replica)
         const struct model_figures *its = &model->nodes[i]->figures;
         if (finding_has_figures(model->nodes[i]) && !its->replica &&
             (strcmp(its->replid, node->figures.replid) == 0 ||
-                (strcmp(its->replid2, node->figures.replid) == 0 &&
+                (strcmp(its->replid2, node->figures.replid) == 0 && node->figures.offset > 0 &&
                     recovery_count_missed_bytes(its, &node->figures) <= 0)))
             return false;
     }

@@ -5,7 +5,7 @@
 #include "console/model/format.h"
 #include <string.h>
 
-enum { NAMED_MAX = 4 }; /* nodes per enum recovery_place */
+enum { NAMED_MAX = 8 }; /* nodes per enum recovery_place */
 
 /* What the user should know about the copy, in parentheses; or nothing. */
 static void recovery_backup_add_details(
@@ -60,7 +60,7 @@ static void recovery_backup_add_step(struct buffer *out, const struct model *mod
         recovery_backup_add_details(out, model, &holders[h]);
     }
     if (total > named)
-        buffer_append_text(out, " and all other current and former nodes of the shard");
+        buffer_append_text(out, " and the other nodes in the same state");
     buffer_append_text(out, total == 1 ? steps[place].end_for_one : steps[place].end_for_several);
 }
 
@@ -119,20 +119,18 @@ struct recovery_backup recovery_backup_describe_all(
 
 void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary)
 {
-    struct buffer names = { 0 };
-    for (int i = 0; i < (int)model->node_count; i++)
+    struct recovery_holder holders[RECOVERY_OTHERS_MAX];
+    unsigned count = 0;
+    for (int i = 0; i < (int)model->node_count && count < RECOVERY_OTHERS_MAX; i++)
         if ((primary == MODEL_NOBODY ||
                 node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id)) &&
             recovery_risks_sync(model, i))
-            buffer_printf(
-                &names, "%s%s", names.len > 0 ? " and " : "", finding_node_name(model, i).text);
-    if (names.len > 0 && finding->advice[0] != '\0') {
-        char then[sizeof finding->advice];
-        memcpy(then, finding->advice, sizeof then);
-        finding_advise(finding,
-            "first run SAVE on %.*s and copy the RDB file (for slotctl restore FILE --missing): a "
-            "replica that reconnects deletes any writes that its primary lacks. Then %s",
-            (int)names.len, names.data, then);
-    }
-    buffer_free(&names);
+            holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, false };
+    if (count == 0 || finding->advice[0] == '\0')
+        return;
+    char then[sizeof finding->advice];
+    memcpy(then, finding->advice, sizeof then);
+    finding_advise(finding,
+        "first %s: a replica that reconnects deletes any writes that its primary lacks. Then %s",
+        recovery_backup_describe(model, holders, count).text, then);
 }

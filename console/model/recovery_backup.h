@@ -8,7 +8,7 @@
 
 /* "copy the files of 7001 (...)", without a full stop. Empty: there is nothing to back up. */
 struct recovery_backup {
-    char text[1000];
+    char text[1500];
 };
 
 /* For these nodes. Of many nodes, only the first few are named. */

@@ -302,7 +302,7 @@ static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct
     for (int i = 0; i < (int)model->node_count; i++)
         is_suspect |= model_opinion(model, i, rejoin->old, &age) >= MODEL_THINKS_PFAIL;
     if (replica == MODEL_NOBODY || !is_suspect || !recovery->has_votes ||
-        takeover_is_overdue(model, model->nodes[rejoin->old]))
+        takeover_time_left(model, model->nodes[rejoin->old]) == 0)
         return true;
     return error_set(rejoin->error,
         "replica %s may be elected in place of %s at any moment. Wait for that, and repeat this "

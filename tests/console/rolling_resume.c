@@ -152,4 +152,6 @@ Test(console_rolling_resume, stops_when_a_shard_has_lost_its_keys, LONG_TEST)
     cr_expect_eq(WEXITSTATUS(status), 1);
     cr_expect_not_null(
         strstr(file_read(output, NULL), "has lost 900"), "%s", file_read(output, NULL));
+    cr_expect_eq(slotctl("-p %d check", node_port(primary)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("problem: shard A has lost 900"), "%s", slotctl_output);
 }

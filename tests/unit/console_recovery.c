@@ -447,6 +447,10 @@ Test(console_recovery, a_former_replica_with_the_keys_is_named)
             model, 7003, scratch_printf("master_replid2:own\r\nsecond_repl_offset:%d\r\n", end));
         cr_expect_eq(recovery_has_orphaned_keys(model, fake_cluster_find(model, 7005)), end < 100);
     }
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_replid:own\r\nslave_repl_offset:1\r\n"
+        "master_repl_offset:500\r\ndb0:keys=5461,expires=0\r\n");
+    cr_expect(recovery_has_orphaned_keys(model, fake_cluster_find(model, 7005)), "Valkey");
     lose_after_a_move("master_replid:own", "master_replid:other");
     expect_recovery_advice("7005", false);
     lose_after_a_move("master_replid:own",
