@@ -4,7 +4,8 @@
  *
  * So whatever arrives at the target is counted, keys and slots alike. When more than AHEAD arrivals
  * aren't at any replica, the move waits. It begins when a replica has what the target had before,
- * and ends when one has everything.
+ * and ends when one has everything. Without a connected replica, it waits only if one that is
+ * running could be elected.
  *
  * The target reports the offset of its last write, and a replica that has reached it has all
  * earlier writes. The replicas are queried directly, because they report to their primary only once
@@ -17,6 +18,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/model/takeover.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -178,6 +180,25 @@ static bool step_replicas_read_one(struct operation *operation, unsigned number,
            offset >= operation->move->replicas.offset;
 }
 
+static int step_replicas_find_target(const struct operation *operation)
+{
+    return model_find_id(
+        operation->options.model, &operation->plan.nodes[operation->move->target].id);
+}
+
+static bool step_replicas_will_stand(const struct model *model, int replica)
+{
+    return takeover_will_stand(model, model->nodes[replica]);
+}
+
+/* A replica that has lost its connection can still be elected for a while. */
+static bool step_replicas_may_be_elected(const struct operation *operation)
+{
+    int target = step_replicas_find_target(operation);
+    return target != MODEL_NOBODY && model_find_replica(operation->options.model, target,
+                                         step_replicas_will_stand) != MODEL_NOBODY;
+}
+
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. */
 static void step_replicas_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -186,7 +207,9 @@ static void step_replicas_on_target(
     struct bytes info = { NULL, 0 }, value;
     char field[16];
     bool safe = error != NULL || !reply_text(reply, &info) ||
-                reply_field_number(info, "connected_slaves", 0) == 0;
+                (reply_field_number(info, "connected_slaves", 0) == 0 &&
+                    (reply_field(info, "master_link_status", &value) ||
+                        !step_replicas_may_be_elected(operation)));
     replicas->asking = false;
     if (replicas->asked == 0) { /* a replica was faster */
         step_replicas_ask_if(operation, ENOUGH);
@@ -243,12 +266,6 @@ bool step_move_replicas_have_all(struct operation *operation)
 }
 
 /* --- replicas that don't know of the import, see open_slots.h --- */
-
-static int step_replicas_find_target(const struct operation *operation)
-{
-    return model_find_id(
-        operation->options.model, &operation->plan.nodes[operation->move->target].id);
-}
 
 void step_move_replicas_check(struct operation *operation)
 {
