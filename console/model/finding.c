@@ -256,7 +256,7 @@ struct finding_text finding_node_state(const struct model_node *node)
             node->address.ip, node->address.port);
         return state;
     }
-    if (model_node_responds(node) && node->figures.loading)
+    if (model_node_is_loading(node))
         return finding_loading_state(node); /* and may have no cluster bus yet */
     if (finding_has_just_returned(node))
         words = "is back, but the other nodes haven't noticed yet";

@@ -21,11 +21,6 @@ enum {
     CLOCKS_SETTLE_MS = 1500,
 };
 
-static bool findings_is_loading(const struct model_node *node)
-{
-    return model_node_responds(node) && node->figures.loading;
-}
-
 /* What to do about a node whose address now belongs to another node. While its primary is lost, it
  * may have the only copy of its keys, wherever it is. */
 static void findings_advise_removal(
@@ -165,7 +160,7 @@ static void findings_find_down(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (!model_node_is_lost(node) || node->health == MODEL_HIDDEN || node->slot_count > 0 ||
-            findings_is_loading(node))
+            model_node_is_loading(node))
             continue;
         struct finding *finding =
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
@@ -270,7 +265,7 @@ static void findings_find_loading(
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (!findings_is_loading(node) || node->slot_count > 0)
+        if (!model_node_is_loading(node) || node->slot_count > 0)
             continue;
         struct finding *finding =
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",

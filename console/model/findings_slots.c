@@ -257,7 +257,7 @@ static void findings_find_not_served(
             alone ? ", and none of its replicas is reachable" : "");
         finding_set_slots(finding, &node->slots);
         finding->explains = true;
-        if (model_node_responds(node) && node->figures.loading)
+        if (model_node_is_loading(node))
             findings_advise_on_loading(finding, model, i);
         else if (node->misplaced)
             finding_advise(finding, "%s", findings_announce_advice);

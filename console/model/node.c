@@ -39,6 +39,11 @@ bool model_node_is_usable(const struct model_node *node, int64_t now, int64_t fr
     return node->has_view && node->trouble[0] == '\0' && now - node->view_at <= fresh_ms;
 }
 
+bool model_node_is_loading(const struct model_node *node)
+{
+    return model_node_responds(node) && node->figures.loading;
+}
+
 bool model_node_responds(const struct model_node *node)
 {
     return node->contact < MODEL_NO_ANSWER && node->contact != MODEL_NOT_ASKED;

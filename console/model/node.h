@@ -331,6 +331,8 @@ bool model_node_is_fresh(const struct model_node *node, int64_t now, int64_t ms)
 bool model_node_is_usable(const struct model_node *node, int64_t now, int64_t fresh_ms);
 /* Whether it has replied to the last poll, if only with a refusal. False if it wasn't asked. */
 bool model_node_responds(const struct model_node *node);
+/* Whether it responds, and is loading its data. */
+bool model_node_is_loading(const struct model_node *node);
 /* Whether the node is hidden, silent or failed, so that it can't be asked for anything. */
 bool model_node_is_lost(const struct model_node *node);
 /* Sets the error to the node's address and why it doesn't answer properly. Returns false. */

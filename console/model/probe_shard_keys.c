@@ -56,17 +56,6 @@ static void probe_shard_keys_take(void *context, struct client_answer *answer)
     probe_count_answer(probe, PERMISSION_COUNT_KEYS, answer);
 }
 
-/* The slots that the replica knows as those of its primary. */
-static struct slot_set probe_shard_keys_find_slots(
-    const struct model_view *view, const struct node_id *primary)
-{
-    struct slot_set slots = { { 0 } };
-    const struct model_view_line *line = model_view_find(view, primary, 0);
-    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
-        slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
-    return slots;
-}
-
 void probe_shard_keys_ask(struct model_probe *probe)
 {
     struct model_node *node = probe->node;
@@ -86,7 +75,7 @@ void probe_shard_keys_ask(struct model_probe *probe)
         return;
     *count = (struct probe_shard_keys){ .primary = *primary,
         .missing = figures->keys / SHARE + 1,
-        .slots = probe_shard_keys_find_slots(&node->view, primary) };
+        .slots = model_view_slots(&node->view, primary) };
     memcpy(count->replid, figures->replid, sizeof count->replid);
     probe_shard_keys_send_batch(probe);
 }

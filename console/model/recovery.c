@@ -358,10 +358,9 @@ static bool recovery_awaits_loading_primary(const struct model *model, int repli
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    return primary != MODEL_NOBODY && model_node_responds(model->nodes[primary]) &&
-           model->nodes[primary]->figures.loading && finding_has_figures(node) &&
-           !model_node_is_slotd(node) && !node->figures.link_up && node->figures.keys > 0 &&
-           !model_has_other_data(model, node);
+    return primary != MODEL_NOBODY && model_node_is_loading(model->nodes[primary]) &&
+           finding_has_figures(node) && !model_node_is_slotd(node) && !node->figures.link_up &&
+           node->figures.keys > 0 && !model_has_other_data(model, node);
 }
 
 bool recovery_risks_sync(const struct model *model, int replica)
@@ -407,10 +406,7 @@ int64_t recovery_count_strays(const struct model *model, int replica)
     const struct model_node *node = model->nodes[replica];
     if (node->stray_count == 0 || !model_node_deletes_strays_if_promoted(node))
         return 0;
-    struct slot_set kept = { { 0 } }, deleted = { { 0 } };
-    const struct model_view_line *line = model_view_find(&node->view, &node->primary, 0);
-    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
-        slot_set_add_range(&kept, line->node->ranges[i].first, line->node->ranges[i].last);
+    struct slot_set kept = model_view_slots(&node->view, &node->primary), deleted = { { 0 } };
     for (size_t i = 0; i < node->view.move_count; i++)
         slot_set_add(&kept, node->view.moves[i].slot);
     slot_set_add_range(&deleted, 0, SLOT_COUNT - 1);

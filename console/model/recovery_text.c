@@ -521,7 +521,7 @@ static int recovery_find_loading(const struct model *model, const struct recover
 {
     for (unsigned h = 0; h < recovery->other_count; h++) {
         const struct model_node *node = model->nodes[recovery->others[h].node];
-        if (model_node_responds(node) && node->figures.loading && !recovery->others[h].has_moved)
+        if (model_node_is_loading(node) && !recovery->others[h].has_moved)
             return recovery->others[h].node;
     }
     return MODEL_NOBODY;

@@ -151,6 +151,16 @@ bool takeover_will_stand(const struct model *model, const struct model_node *rep
     return takeover_may_stand(replica) && (factor == 0 || (double)age <= limit);
 }
 
+static bool takeover_is_candidate(const struct model *model, int replica)
+{
+    return takeover_will_stand(model, model->nodes[replica]);
+}
+
+int takeover_find_candidate(const struct model *model, int primary)
+{
+    return model_find_replica(model, primary, takeover_is_candidate);
+}
+
 bool takeover_is_heard(const struct model *model, const struct model_node *node, int64_t wall)
 {
     if (node->contact < MODEL_NO_ANSWER || node->address.port == 0)

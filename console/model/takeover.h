@@ -16,6 +16,8 @@ int takeover_count_missing_votes(const struct model *model, const struct model_n
 bool takeover_may_stand(const struct model_node *replica);
 /* Whether it probably does: its data is also recent enough for cluster-replica-validity-factor. */
 bool takeover_will_stand(const struct model *model, const struct model_node *replica);
+/* Such a replica of this primary; MODEL_NOBODY: it has none. */
+int takeover_find_candidate(const struct model *model, int primary);
 /* How many milliseconds the node has been lost. If this console has never had an answer from it,
  * this is derived from the newest pong that another node has received. A node that doesn't answer
  * us is never lost for longer than since that pong. */

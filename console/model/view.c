@@ -309,3 +309,12 @@ bool model_view_has_move(const struct model_view *view, unsigned slot)
             return true;
     return false;
 }
+
+struct slot_set model_view_slots(const struct model_view *view, const struct node_id *id)
+{
+    struct slot_set slots = { { 0 } };
+    const struct model_view_line *line = model_view_find(view, id, 0);
+    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
+        slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
+    return slots;
+}

@@ -4,6 +4,7 @@
 #ifndef CONSOLE_MODEL_VIEW_H
 #define CONSOLE_MODEL_VIEW_H
 
+#include "common/slot.h"
 #include "common/topology.h"
 
 /* A range of slots; both are included. */
@@ -41,6 +42,8 @@ struct model_view {
 /* Reads an answer to CLUSTER NODES. On failure nothing is allocated. */
 bool model_view_parse(struct bytes text, struct model_view *view, struct error *error);
 void model_view_free(struct model_view *view); /* and zeroes it */
+/* The slots that the view shows for that ID; none if the node doesn't know it. */
+struct slot_set model_view_slots(const struct model_view *view, const struct node_id *id);
 /* The line with that ID; NULL: the node doesn't know it. `guess`: the index where it probably is;
  * any number is fine. */
 const struct model_view_line *model_view_find(

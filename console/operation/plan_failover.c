@@ -21,7 +21,7 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
     const struct model_node *primary = model->nodes[index];
     struct finding_text primary_name = finding_node_name(model, index);
     int64_t left_ms = takeover_time_left(model, primary);
-    if (model_node_responds(primary) && primary->figures.loading)
+    if (model_node_is_loading(primary))
         text_print(advice.text, sizeof advice.text, "wait until %s has loaded its data",
             primary_name.text);
     else if (model_node_responds(primary) || primary->health == MODEL_HIDDEN)

@@ -23,15 +23,6 @@ struct rejoin {
     struct error *error;
 };
 
-static struct slot_set plan_rejoin_slots(const struct model_view *view, const struct node_id *id)
-{
-    struct slot_set slots = { { 0 } };
-    const struct model_view_line *line = model_view_find(view, id, 0);
-    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
-        slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
-    return slots;
-}
-
 static const struct model_view *plan_rejoin_find_view(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
@@ -53,12 +44,12 @@ static int plan_rejoin_find_primary(const struct rejoin *rejoin)
     struct slot_set slots = { { 0 } };
     int known = plan_primary_of(model, rejoin->old);
     if (known != MODEL_NOBODY) /* one without slots may have been replaced */
-        slots = plan_rejoin_slots(rejoin->view, &model->nodes[known]->id);
+        slots = model_view_slots(rejoin->view, &model->nodes[known]->id);
     if (!slot_set_is_empty(&slots) ||
         (old->replica && known != MODEL_NOBODY && !model_node_is_lost(model->nodes[known])))
         return known;
     for (int i = 0; i < (int)model->node_count; i++) {
-        slots = plan_rejoin_slots(rejoin->view, &model->nodes[i]->id);
+        slots = model_view_slots(rejoin->view, &model->nodes[i]->id);
         if (slot_set_overlaps(&slots, &rejoin->taken))
             return i;
     }
@@ -69,7 +60,7 @@ static int plan_rejoin_find_primary(const struct rejoin *rejoin)
 static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
 {
     const struct model *model = rejoin->model;
-    struct slot_set slots = plan_rejoin_slots(rejoin->view, &model->nodes[primary]->id);
+    struct slot_set slots = model_view_slots(rejoin->view, &model->nodes[primary]->id);
     bool fits = !slot_set_is_empty(&rejoin->taken) || model->nodes[rejoin->node]->figures.keys == 0;
     fits &= slot_set_is_subset(&rejoin->taken, &slots);
     return fits || error_set(rejoin->error,
@@ -165,7 +156,7 @@ static void plan_rejoin_as_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
-    struct slot_set missing = plan_rejoin_slots(rejoin->view, &model->nodes[rejoin->old]->id);
+    struct slot_set missing = model_view_slots(rejoin->view, &model->nodes[rejoin->old]->id);
     struct format keys;
     int node = plan_rejoin_begin(rejoin);
     plan_rejoin_add_members(rejoin);
@@ -286,17 +277,12 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
         other.text);
 }
 
-static bool plan_rejoin_will_stand(const struct model *model, int replica)
-{
-    return takeover_will_stand(model, model->nodes[replica]);
-}
-
 /* A replica that is elected while the node joins gets the same config epoch, and one of the two
  * then deletes its keys. Without an address, the old ID never becomes suspect if it isn't yet. */
 static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct recovery *recovery)
 {
     const struct model *model = rejoin->model;
-    int replica = model_find_replica(model, rejoin->old, plan_rejoin_will_stand);
+    int replica = takeover_find_candidate(model, rejoin->old);
     bool is_suspect = false;
     int64_t age;
     for (int i = 0; i < (int)model->node_count; i++)
@@ -450,7 +436,7 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
     rejoin.view = plan_rejoin_find_view(&rejoin);
     if (!plan_rejoin_check_node(&rejoin))
         return false;
-    rejoin.taken = plan_rejoin_slots(&node->view, &node->id);
+    rejoin.taken = model_view_slots(&node->view, &node->id);
     if (node->view.line_count > 1 && (node->replica || !slot_set_is_empty(&rejoin.taken)))
         return node->replica || plan_rejoin_replicas(&rejoin); /* it is back already */
     int primary = plan_rejoin_find_primary(&rejoin);

@@ -158,8 +158,7 @@ static bool step_failover_read_slots(const struct operation *operation, const re
     if (!reply_text(reply, &text) || !model_view_parse(text, &view, &error))
         return false;
     const struct model_view_line *line = model_view_find(&view, primary, 0);
-    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
-        slot_set_add_range(slots, line->node->ranges[i].first, line->node->ranges[i].last);
+    *slots = model_view_slots(&view, primary);
     *reachable =
         line != NULL && line->node->connected && !(line->node->flags & (NODE_PFAIL | NODE_FAIL));
     model_view_free(&view);

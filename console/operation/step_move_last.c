@@ -36,11 +36,8 @@ static void step_last_on_decided(struct operation *operation, const char *refusa
 /* guard_may_empty for the source's own view, which is newer than the model. */
 static bool step_last_may_empty(const struct operation *operation, const struct model_view *view)
 {
-    const struct model_view_line *line =
-        model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
-    struct slot_set owned = { { 0 } };
-    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
-        slot_set_add_range(&owned, line->node->ranges[i].first, line->node->ranges[i].last);
+    struct slot_set owned =
+        model_view_slots(view, &operation->plan.nodes[operation->move->source].id);
     for (size_t i = 0; i < view->move_count; i++)
         slot_set_remove(&owned, view->moves[i].slot);
     return guard_may_empty_slots(&owned, step_current(operation)->slots);

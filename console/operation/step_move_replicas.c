@@ -186,17 +186,12 @@ static int step_replicas_find_target(const struct operation *operation)
         operation->options.model, &operation->plan.nodes[operation->move->target].id);
 }
 
-static bool step_replicas_will_stand(const struct model *model, int replica)
-{
-    return takeover_will_stand(model, model->nodes[replica]);
-}
-
 /* A replica that has lost its connection can still be elected for a while. */
 static bool step_replicas_may_be_elected(const struct operation *operation)
 {
     int target = step_replicas_find_target(operation);
-    return target != MODEL_NOBODY && model_find_replica(operation->options.model, target,
-                                         step_replicas_will_stand) != MODEL_NOBODY;
+    return target != MODEL_NOBODY &&
+           takeover_find_candidate(operation->options.model, target) != MODEL_NOBODY;
 }
 
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. */

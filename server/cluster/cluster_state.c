@@ -39,7 +39,6 @@ void cluster_changed_synced(struct cluster *cluster)
     effects_save(&cluster->effects, true);
 }
 
-/* The generator splitmix64: several numbers are needed for every message. */
 bool cluster_has_replica(
     const struct cluster *cluster, const struct cluster_node *node, bool online)
 {
@@ -48,6 +47,7 @@ bool cluster_has_replica(
            host->has_replica(host->context, node->address.ip, node->other_port, online);
 }
 
+/* The generator splitmix64: several numbers are needed for every message. */
 uint64_t cluster_random_below(struct cluster *cluster, uint64_t bound)
 {
     uint64_t value = cluster->random_state += UINT64_C(0x9e3779b97f4a7c15);
