@@ -214,8 +214,7 @@ static bool check_aof_part(const struct aof_files *files, const char *name, bool
     if (check.rejected >= 0 && last)
         return error_set(error,
             "The file was not changed. If the command is intact, load the file with the server "
-            "that "
-            "wrote it. If it is damaged, --fix --at %lld removes it and all later commands.",
+            "that wrote it. If it is damaged, --fix --at %lld removes it and all later commands.",
             (long long)check.rejected);
     if (check.valid < 0)
         return error_set(error, "--fix cannot repair this.");

@@ -511,8 +511,8 @@ static bool cli_keys_find_failovers(
     if (added != MODEL_NOBODY)
         cli_print(keys->cli,
             "warning: %s became a primary while keys were being written, so slotctl can't tell "
-            "whether it has lost any. If it was restarted or took over in a failover, run this "
-            "command again\n",
+            "whether any of them were lost. If it was restarted or promoted in a failover, run "
+            "this command again\n",
             finding_node_name(model, added).text);
     return !slot_set_is_empty(slots);
 }

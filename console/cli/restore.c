@@ -257,8 +257,8 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     cli_set(cli, "doubtful", json_integer(restore->doubtful));
     bool kept = cli_room_report(&restore->room, &evictions);
     if (restore->left_out)
-        cli_announce(cli, "warning: keys or functions were refused or skipped, and listed, before "
-                          "the restore was interrupted");
+        cli_announce(cli, "warning: some keys or functions were not restored. They were refused or "
+                          "skipped, and listed, before the restore was interrupted");
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);

@@ -22,7 +22,7 @@ static void recovery_backup_add_details(
             holder->has_moved ? ", which its next synchronization will delete" : "",
             model_node_has_disk_error(node) ? "; it has disk errors, so fix those first" : "",
             strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0
-                ? "; set replica-serve-stale-data to yes for that"
+                ? "; SAVE requires replica-serve-stale-data yes"
                 : "");
     else if (holder->place == RECOVERY_ON_DISK && recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
         buffer_append_text(out, " (if it has an RDB file)");

@@ -534,8 +534,7 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     if (loading != MODEL_NOBODY) {
         text_print(text, size,
             "wait until %s has loaded its data, which may be the newest, and then run slotctl "
-            "check "
-            "again. Don't start %s before that",
+            "check again. Don't start %s until then",
             finding_node_name(model, loading).text, finding_node_name(model, primary).text);
         return;
     }

@@ -224,8 +224,8 @@ static void step_slot_migrate_failed(struct moving_slot *slot, const char *error
     if (slot->failures == 1 && !step_slot_others_fail(slot))
         step_log(slot->operation, "slot %u: MIGRATE failed, retrying: %.300s%s", slot->number,
             error,
-            strncmp(error, "IOERR", 5) == 0 ? ". The keys may still reach the target, so keys that "
-                                              "clients delete now can reappear"
+            strncmp(error, "IOERR", 5) == 0 ? ". The keys may still reach the target, so a key "
+                                              "that a client deletes now may reappear"
                                             : "");
     slot->next = step_slot_ask_target;
     event_add(slot->timer, &wait);
@@ -470,10 +470,9 @@ static void step_slot_on_keys(
 {
     struct moving_slot *slot = context;
     if (operation->move->selects && (reply == NULL || slot->wrong_database)) {
-        step_slot_migrate_failed(
-            slot, error != NULL
-                      ? error
-                      : "SELECT failed: the user may lack permission for it, or for a database");
+        step_slot_migrate_failed(slot, error != NULL ? error
+                                                     : "SELECT failed: the user may not be allowed "
+                                                       "to run it, or to access the database");
     } else if (!step_move_is_key_list(reply)) {
         step_move_slot_failed(slot, node, "GETKEYSINSLOT", error);
     } else if (reply->elements == 0) {

@@ -26,8 +26,8 @@ void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);
 /* Whether this primary has just started, and a replica with more data may be about to replace it. */
 bool health_awaits_replica(const struct cluster *cluster);
-/* False while a manual failover could promote a replica that has copied this primary after its
- * start, although another one has the data that it has lost. */
+/* Whether a manual failover may proceed. False shortly after a restart, while a replica that hasn't
+ * reconnected may have data that this primary has lost. */
 bool health_may_hand_over(const struct cluster *cluster);
 /* How many of the primaries with slots are a majority; as of the last health_check(). */
 unsigned health_get_majority(const struct cluster *cluster);

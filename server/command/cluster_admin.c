@@ -390,8 +390,8 @@ static void cluster_admin_run_setslot(
             "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
     if (job->ok && bus_thread_is_emptying()) /* imported keys would be deleted, too */
         job->ok = error_set(&job->error,
-            "ERR This node is still deleting its keys after CLUSTER RESET. If a script delays "
-            "that, wait for it to end, or use SCRIPT KILL");
+            "ERR This node is still deleting its keys after CLUSTER RESET. If a script is "
+            "running, wait for it to finish or use SCRIPT KILL");
     if (job->ok)
         job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
     if (job->ok && job->choice == CLUSTER_SETSLOT_NODE &&

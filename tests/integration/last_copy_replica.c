@@ -281,7 +281,7 @@ Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, V
         else
             client_queue(admin, "CLUSTER RESET");
         client_flush(admin);
-        usleep(100000); /* any order must be safe; this is the one that wasn't */
+        usleep(100000); /* times the race; not a wait for a condition */
         node_expect(targets[i], "OK", "ASKING");
         bool has_key = strcmp(node_text(targets[i], "SET {06S} v"), "OK") == 0;
         client_expect_next(admin, has_key ? "-ERR *" : "OK");
