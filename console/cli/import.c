@@ -258,6 +258,27 @@ static void import_check_plan(struct import *import)
                                     "--follow could overwrite them");
 }
 
+/* Compares the source with what an interrupted run of this import has noted of it. Returns why keys
+ * may be missing in the end; or an empty text. */
+static struct error import_check_interrupted(const struct import *import)
+{
+    struct error text = { "" };
+    struct format now, then;
+    struct operation_file *file = import->cli->file;
+    const json_t *note = file != NULL ? operation_file_get_note(file) : NULL;
+    int64_t keys = json_integer_value(json_object_get(note, "keys"));
+    if (note == NULL)
+        operation_file_note(file, json_pack("{s:I,s:I}", "keys", (json_int_t)import->total,
+                                      "run_ids", (json_int_t)import->run_ids));
+    else if (import->total < keys &&
+             (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids)
+        error_set(&text,
+            "the source has been restarted or replaced since this import was interrupted, and has "
+            "%s instead of %s. This cluster may be missing keys that the source has lost",
+            format_keys(&now, import->total), format_count(&then, keys));
+    return text;
+}
+
 /* With --follow, the source has clients, for which evictions may be normal. */
 static void import_report_evictions(struct import *import)
 {
@@ -322,6 +343,9 @@ static int import_copy_all(void *context)
     import_check_plan(import);
     if (import->failure[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "nothing was written, because %s", import->failure);
+    struct error loss = import_check_interrupted(import);
+    if (loss.text[0] != '\0' && import->follow)
+        cli_announce(cli, "warning: %s", loss.text);
     import_count_evictions(import);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
@@ -358,7 +382,11 @@ static int import_copy_all(void *context)
     import_follow_free(follow);
     if (import->failure[0] == '\0')
         import_report_evictions(import);
-    return import_report(import, &total);
+    int code = import_report(import, &total);
+    if (code != CLI_DONE || loss.text[0] == '\0' || import->follow)
+        return code;
+    operation_file_undone(cli->file); /* all that the source still has is copied */
+    return cli_fail(cli, CLI_PROBLEM, "%s", loss.text);
 }
 
 /* Writes this command without --follow and --replace. Returns whether the source has a password,
@@ -534,8 +562,7 @@ const struct cli_command import_command = {
         "unless reading them takes it over maxmemory; slotctl reports such evictions. Leave room "
         "for about 2 MB plus the largest key, and more if collections with over 1,000 elements "
         "contain a few very large ones. Stop its clients first, or use --follow. To continue after "
-        "an "
-        "interruption, run the same command again: keys that already exist are skipped. slotctl "
+        "an interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless it had --follow or a password on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given. Keys "
         "that clients of the source can't reach are skipped, and slotctl can't always detect them, "

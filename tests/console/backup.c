@@ -786,6 +786,24 @@ static void resumed_import_leaves_newer_writes(void)
 
 TEST_BOTH(console_backup, resumed_import_leaves_newer_writes, VARIANT_TEST)
 
+Test(console_backup, resumed_import_fails_if_the_source_has_lost_its_keys, CASE_TEST)
+{
+    struct node *node = node_start_owner(""), *source = node_start("save \"\"\n");
+    const char *import =
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source));
+    set_many(source, "saved");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(folder("killed"), import);
+    wait_until(30000, (let_some_writes_through(node, pid), node_integer(node, "DBSIZE") > 0));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_kill(source);
+    node_restart(source);
+    cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has 0 keys instead of 40,000"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", import), 0, "the loss is reported once: %s", slotctl_output);
+}
+
 /* Slots that move while the copy waits for the start of a snapshot. */
 Test(console_backup, begins_anew_when_slots_move)
 {
