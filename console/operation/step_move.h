@@ -169,6 +169,7 @@ struct move_atomic {
     int64_t begun_at;        /* client_now() */
     bool succeeded;          /* its job reports that all of them have moved */
     bool gave_up;            /* its job was cancelled because it failed repeatedly */
+    bool told;               /* the user has been told that its job waits for a replica */
     char reason[320];        /* why they may not have moved */
     enum atomic_failure failure;
 };

@@ -252,6 +252,28 @@ static void step_atomic_cancel(struct operation *operation, const struct migrati
         step_atomic_on_cancelled, NULL, is_redis ? redis : valkey, is_redis ? 5 : 2);
 }
 
+static bool step_atomic_is_disconnected(const struct model *model, int replica)
+{
+    return finding_has_figures(model->nodes[replica]) && !model->nodes[replica]->figures.link_up;
+}
+
+/* A job of slotd doesn't end before the running replicas of its node have acknowledged it. */
+static void step_atomic_explain_wait(struct operation *operation, int end)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    const struct model *model = operation->options.model;
+    int primary = model_find_id(model, &operation->plan.nodes[end].id);
+    if (atomic->told || client_now() - atomic->begun_at < QUICK_MS || primary == MODEL_NOBODY ||
+        !model_node_is_slotd(model->nodes[primary]))
+        return;
+    int replica = model_find_replica(model, primary, step_atomic_is_disconnected);
+    atomic->told = replica != MODEL_NOBODY;
+    if (atomic->told)
+        step_log(operation,
+            "the slots can't change owner until replica %s is in sync with %s, or is stopped",
+            finding_node_name(model, replica).text, step_node_name(operation, end));
+}
+
 /* CANCELSLOTMIGRATIONS ends all jobs of a node, so it is sent only if there is no other. */
 static void step_atomic_on_polled(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -277,6 +299,8 @@ static void step_atomic_on_polled(
         atomic->gave_up = true;
         step_atomic_cancel(operation, &job);
     } else {
+        step_atomic_explain_wait(operation, operation->move->target);
+        step_atomic_explain_wait(operation, operation->move->source);
         step_progress(operation);
         step_later(operation, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS, step_atomic_poll);
     }

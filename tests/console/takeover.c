@@ -70,26 +70,37 @@ static void moved_keys_outlive_the_target(void)
 
 TEST_BOTH(console_takeover, moved_keys_outlive_the_target, VARIANT_TEST)
 
-/* It would be elected without the keys that have moved meanwhile. */
-Test(console_takeover, a_move_waits_for_a_replica_that_has_lost_its_connection, CASE_TEST)
+/* Slots move from node 0 to node 1, and the replica of one of them can't connect. */
+static void expect_move_to_wait_for_replica(int of, const char *method, const char *message)
 {
     struct cluster *cluster = cluster_start(2, 1, "cluster-replica-validity-factor 0\n");
-    struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
+    struct node *primary = cluster->nodes[of], *replica = cluster_replica_of(cluster, primary);
     const char *output = scratch_printf("%s/reshard", scratch_folder());
     int port = cluster_first_port(cluster), status = 0;
     cluster_fill(cluster, "k", 1000);
     slotctl_wait_clean(cluster);
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(replica, "1", "CLIENT KILL TYPE master");
-    wait_until(20000, node_info_is(target, "connected_slaves", "0"));
+    wait_until(20000, node_info_is(primary, "connected_slaves", "0"));
     pid_t pid = slotctl_start(
-        output, scratch_printf("-p %d --yes reshard --to %d --range 0-299 --move-method keys", port,
-                    node_port(target)));
-    wait_until(30000, slotctl_has_ended(pid) || has_text(output, "until a replica of"));
-    cr_expect(has_text(output, "until a replica of"), "%s", file_read(output, NULL));
+        output, scratch_printf("-p %d --yes reshard --to %d --range 0-299 --move-method %s", port,
+                    node_port(cluster->nodes[1]), method));
+    wait_until(30000, slotctl_has_ended(pid) || has_text(output, message));
+    cr_expect(has_text(output, message), "%s", file_read(output, NULL));
     node_kill(replica);
     wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
+
+/* It would be elected without the keys that have moved meanwhile. */
+Test(console_takeover, a_move_waits_for_a_replica_that_has_lost_its_connection, CASE_TEST)
+{
+    expect_move_to_wait_for_replica(1, "keys", "until a replica of");
+}
+
+Test(console_takeover, an_atomic_move_names_the_replica_that_it_waits_for, CASE_TEST)
+{
+    expect_move_to_wait_for_replica(0, "atomic", "can't change owner until replica");
 }
 
 /* Makes the replica believe that `source` still has the slot, with a newer epoch than that of its
