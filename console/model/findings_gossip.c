@@ -333,7 +333,7 @@ static void findings_find_strangers(
                 links.unknown, links.unknown == 1 ? "" : "s",
                 finding_node_name(model, links.unknown_node).text);
             finding_set_repair(finding, model, REPAIR_MEET, i);
-        } else if (links.no_link > 0) {
+        } else if (links.no_link > 0 && !model_node_is_loading(node)) { /* Valkey connects later */
             struct finding *finding = finding_add(findings, row, model, i,
                 "%s has no bus link to %u other node%s, including %s",
                 finding_node_name(model, i).text, links.no_link, links.no_link == 1 ? "" : "s",
