@@ -198,14 +198,13 @@ static void findings_find_no_link(
             finding->cause = finding_explaining(findings, &node->id);
         if (finding->cause != NULL)
             continue;
-        struct format own, its;
+        struct format its;
         if (recovery_may_have_more(model, i)) {
             finding_advise(finding,
-                "first run SAVE on %s and copy its RDB file (for slotctl restore FILE --missing): "
-                "it may have writes that its primary lacks, and a synchronization would delete "
-                "them (it has %s, and its primary has %s). Then %s",
-                finding->name, format_keys(&own, node->figures.keys),
-                format_count(&its, model->nodes[primary]->figures.keys), advice);
+                "first %s: it may have writes that its primary lacks, and a synchronization would "
+                "delete them (its primary has %s). Then %s",
+                recovery_backup_describe_memory(model, i).text,
+                format_keys(&its, model->nodes[primary]->figures.keys), advice);
         } else if (recovery_risks_sync(model, i)) {
             finding_advise(finding, "%s", advice);
             recovery_backup_advise_first(finding, model, primary);
@@ -354,16 +353,16 @@ static void findings_find_surplus(
             findings_advise_on_misplaced(finding, model, i);
         else if (model_surplus_keys(model, model->nodes[i]) > 0)
             finding_advise(finding,
-                "run SAVE on the replica and copy its RDB file, because a full sync "
-                "deletes these keys. If keys are missing, slotctl restore FILE --missing restores "
-                "them; if the primary can't store them, fail over to the "
-                "replica. If you don't need them, stop the replica and replace it");
+                "%s: a full sync deletes these keys. If the primary can't store them, fail over to "
+                "the replica. If you don't need them, stop the replica and replace it",
+                recovery_backup_describe_memory(model, i).text);
         else
             finding_advise(finding,
-                "run SAVE on the replica and copy its RDB file, because a full sync deletes such "
-                "writes; if it has had one since its primary took over, they are gone. Otherwise, "
-                "to serve them, fail over to the replica, and then replace its former primary. If "
-                "nobody needs them, run CONFIG RESETSTAT on the primary");
+                "%s: a full sync deletes such writes, so they are gone if it has had one since its "
+                "primary took over. Otherwise, to serve them, fail over to the replica, and then "
+                "replace its former primary. If nobody needs them, run CONFIG RESETSTAT on the "
+                "primary",
+                recovery_backup_describe_memory(model, i).text);
     }
 }
 

@@ -79,6 +79,12 @@ struct recovery_backup recovery_backup_describe(
     return backup;
 }
 
+struct recovery_backup recovery_backup_describe_memory(const struct model *model, int node)
+{
+    return recovery_backup_describe(
+        model, &(struct recovery_holder){ node, RECOVERY_IN_MEMORY, false }, 1);
+}
+
 /* The primary's files may be gone, or a power failure may have cut off their end. */
 static bool recovery_backup_needs_replica(const struct recovery *recovery)
 {

@@ -14,6 +14,8 @@ struct recovery_backup {
 /* For these nodes. Of many nodes, only the first few are named. */
 struct recovery_backup recovery_backup_describe(
     const struct model *model, const struct recovery_holder *holders, unsigned count);
+/* For the keys in the memory of one running node. */
+struct recovery_backup recovery_backup_describe_memory(const struct model *model, int node);
 /* For all nodes whose keys may be replaced by the steps that recovery_advise() gives. */
 struct recovery_backup recovery_backup_describe_all(
     const struct model *model, int primary, const struct recovery *recovery);
