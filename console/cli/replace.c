@@ -95,8 +95,14 @@ static int replace_take_over(struct replacement *replacement)
     int old = model_find_id(model, &replacement->old);
     int new_node = model_find_address(model, &replacement->address);
     int code = replace_check_shard(replacement);
-    if (code != CLI_DONE || old == MODEL_NOBODY || model->nodes[old]->slot_count == 0)
+    if (code != CLI_DONE || old == MODEL_NOBODY)
         return code;
+    if (model->nodes[old]->slot_count == 0) { /* a reshard may have emptied it meanwhile */
+        replacement->is_idle = model->nodes[new_node]->replica &&
+                               node_id_equal(&model->nodes[new_node]->primary, &replacement->old) &&
+                               !model->nodes[old]->replica;
+        return CLI_DONE;
+    }
     return plan_failover(model, new_node, PLAN_FAILOVER_PLAIN, &plan, &error)
                ? cli_plan_run(cli, &plan)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
@@ -120,7 +126,8 @@ static int replace_remove(struct replacement *replacement)
     struct cli *cli = replacement->cli;
     struct plan plan;
     struct error error;
-    client_run_until(cli->client, replace_is_free, replacement, FOLLOW_MS);
+    if (!replacement->is_idle) /* otherwise there is no new primary to follow */
+        client_run_until(cli->client, replace_is_free, replacement, FOLLOW_MS);
     const struct model *model = cli_model(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
