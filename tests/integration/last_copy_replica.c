@@ -288,3 +288,26 @@ Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, V
         client_close(admin);
     }
 }
+
+/* Such a key would stay in a slot that the node no longer serves. */
+Test(last_copy_replica, primary_accepts_no_key_while_it_gives_up_an_empty_slot, VARIANT_TEST)
+{
+    bad_host_begin((struct bad_host){ 0 });
+    struct cluster *cluster =
+        cluster_start(3, 0, "%scluster-require-full-coverage no\n", long_timeout);
+    bad_host_end();
+    bad_host_change((struct bad_host){ .fsync_ms = 300 });
+    const char *const keys[] = { "{06S}", "c" }; /* in slot 0 of node 0, and on node 1 */
+    for (int i = 0; i < 2; i++) {
+        struct client *admin = client_open(node_port(cluster->nodes[i]));
+        if (i == 0)
+            client_queue(admin, "CLUSTER SETSLOT 0 NODE %s", node_id(cluster->nodes[2]));
+        else
+            client_queue(admin, "CLUSTER FLUSHSLOTS");
+        client_flush(admin);
+        usleep(100000); /* as above */
+        bool has_key = strcmp(node_text(cluster->nodes[i], "SET %s v", keys[i]), "OK") == 0;
+        client_expect_next(admin, has_key ? "-ERR *" : "OK");
+        client_close(admin);
+    }
+}
