@@ -113,7 +113,8 @@ int64_t slot_job_request_acks(void)
 static size_t slot_job_count_needed_replicas(void)
 {
     const struct cluster_view *view = current_view_hold();
-    size_t members = 0, working = 0, online = replicas_count(0).online;
+    struct replicas_count count = replicas_count(0);
+    size_t members = 0, working = 0, servers = count.online - count.tools;
     for (size_t i = 0; i < view->node_count; i++) {
         if (view->nodes[i].primary != view->myself)
             continue;
@@ -122,8 +123,8 @@ static size_t slot_job_count_needed_replicas(void)
     }
     current_view_release(view);
     if (working == 0) /* a replica that has stalled may wake up and take over with what it has */
-        return members > 0 && online > 0;
-    return working + (online > members ? online - members : 0);
+        return members > 0 && servers > 0 ? 1 + count.tools : 0;
+    return working + count.tools + (servers > members ? servers - members : 0);
 }
 
 bool slot_job_is_safe(int64_t offset, bool synced)

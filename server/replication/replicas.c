@@ -312,6 +312,7 @@ struct replicas_count replicas_count(int64_t max_lag_ms)
         bool online = replica->state == REPLICA_ONLINE;
         count.attached += replica->state != REPLICA_INTRODUCED;
         count.online += online;
+        count.tools += online && replica->port == 0;
         count.good += online && now - replica->ack_ms <= max_lag_ms;
     }
     pthread_mutex_unlock(&mutex);
