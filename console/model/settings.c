@@ -31,6 +31,7 @@ static const char *const setting_names[] = {
     [SETTING_MIGRATION_BARRIER] = "cluster-migration-barrier",
     [SETTING_REPLICA_IGNORES_MAXMEMORY] = "replica-ignore-maxmemory",
     [SETTING_SERVE_STALE] = "replica-serve-stale-data",
+    [SETTING_PING_PERIOD] = "repl-ping-replica-period",
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",

@@ -27,6 +27,7 @@ enum setting {
     SETTING_MIGRATION_BARRIER,
     SETTING_REPLICA_IGNORES_MAXMEMORY,
     SETTING_SERVE_STALE,
+    SETTING_PING_PERIOD,
     SETTING_RDB_FORMAT, /* only slotd has it */
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */

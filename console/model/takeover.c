@@ -147,7 +147,8 @@ bool takeover_will_stand(const struct model *model, const struct model_node *rep
     int64_t timeout =
         setting_number(&replica->settings, SETTING_NODE_TIMEOUT, takeover_node_timeout(model));
     int64_t age = figures->link_up ? figures->link_idle : figures->link_down_for;
-    double limit = PING_PERIOD_S + ((double)factor + 1) * (double)timeout / 1000;
+    int64_t period = setting_number(&replica->settings, SETTING_PING_PERIOD, PING_PERIOD_S);
+    double limit = (double)period + ((double)factor + 1) * (double)timeout / 1000;
     return takeover_may_stand(replica) && (factor == 0 || (double)age <= limit);
 }
 

@@ -103,18 +103,39 @@ static bool interrupted_has_restarted(
            !node->replica && finding_has_figures(node) && json_integer_value(began) < started;
 }
 
-int interrupted_find_restarted(const struct model *model)
+/* Whether it continues the replication history of a target from before some keys had arrived. */
+static bool interrupted_lacks_arrivals(
+    const struct operation_entry *entry, const struct model_node *node)
+{
+    const json_t *offsets = json_object_get(entry->state, "needed_offsets");
+    return !node->replica && finding_has_figures(node) && node->figures.second_offset > 0 &&
+           node->figures.second_offset <=
+               json_integer_value(json_object_get(offsets, node->figures.replid2));
+}
+
+static int interrupted_find_node(const struct model *model,
+    bool (*matches)(const struct operation_entry *entry, const struct model_node *node))
 {
     struct operation_entries entries;
     int found = MODEL_NOBODY;
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         for (int n = 0; n < (int)model->node_count; n++)
-            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]) &&
+            if (matches(&entries.items[i], model->nodes[n]) &&
                 !operation_about_is_reached(entries.items[i].about, model))
                 found = n;
     operation_file_free_all(&entries);
     return found;
+}
+
+int interrupted_find_restarted(const struct model *model)
+{
+    return interrupted_find_node(model, interrupted_has_restarted);
+}
+
+int interrupted_find_stale_successor(const struct model *model)
+{
+    return interrupted_find_node(model, interrupted_lacks_arrivals);
 }
 
 bool interrupted_was_killed(const struct operation_entry *entry)

@@ -249,7 +249,8 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "first_started" };
+    static const char *const inherited[] = { "note", "took_effect", "needed_offsets",
+        "first_started" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
@@ -439,6 +440,23 @@ void operation_file_note(struct operation_file *file, json_t *note)
 const json_t *operation_file_get_note(const struct operation_file *file)
 {
     return json_object_get(file->state, "note");
+}
+
+void operation_file_needs_offset(struct operation_file *file, const char *replid, int64_t offset)
+{
+    enum { OFFSETS_MAX = 8 }; /* the state has little room */
+    if (file == NULL)
+        return;
+    if (json_object_get(file->state, "needed_offsets") == NULL)
+        json_object_set_new(file->state, "needed_offsets", json_object());
+    json_t *offsets = json_object_get(file->state, "needed_offsets");
+    if (json_integer_value(json_object_get(offsets, replid)) == offset)
+        return;
+    json_object_del(offsets, replid);
+    if (json_object_size(offsets) == OFFSETS_MAX) /* the oldest */
+        json_object_del(offsets, json_object_iter_key(json_object_iter(offsets)));
+    json_object_set_new(offsets, replid, json_integer(offset));
+    operation_file_write_state(file);
 }
 
 void operation_file_took_effect(struct operation_file *file)

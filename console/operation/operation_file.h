@@ -48,6 +48,9 @@ const json_t *operation_file_get_note(const struct operation_file *file);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);
+/* Immediately saves that moved keys are lost if this replication history ends before the offset.
+ * `file` may be NULL. */
+void operation_file_needs_offset(struct operation_file *file, const char *replid, int64_t offset);
 /* Immediately replaces a node's ID wherever the file names it. `file` may be NULL. */
 void operation_file_change_id(
     struct operation_file *file, const struct node_id *old, const struct node_id *id);
@@ -66,8 +69,8 @@ struct operation_entry {
     bool running;
     json_t *about; /* owned */
     /* {"outcome", "text", "pid", "host", "started", "changed": milliseconds since 1970,
-     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect" and "first_started",
-     * which a resumed operation keeps}; owned */
+     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect", "needed_offsets" (by
+     * replication ID) and "first_started", which a resumed operation keeps}; owned */
     json_t *state;
 };
 

@@ -684,21 +684,27 @@ bool plan_check_redis_leftovers(
 }
 
 /* Nothing records how many keys an interrupted operation had moved. */
-static void plan_build_note_restart(struct plan *plan, const struct model *model)
+static void plan_build_note_losses(struct plan *plan, const struct model *model)
 {
-    int node = interrupted_find_restarted(model);
-    if (node == MODEL_NOBODY)
-        return;
-    plan->may_have_lost_keys = true;
-    plan_note(plan,
-        "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
-        "append-only file, so it may have lost keys in any of its slots",
-        finding_node_name(model, node).text);
+    int restarted = interrupted_find_restarted(model),
+        stale = interrupted_find_stale_successor(model);
+    plan->may_have_lost_keys |= restarted != MODEL_NOBODY || stale != MODEL_NOBODY;
+    if (restarted != MODEL_NOBODY)
+        plan_note(plan,
+            "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
+            "append-only file, so it may have lost keys in any of its slots",
+            finding_node_name(model, restarted).text);
+    if (stale != MODEL_NOBODY)
+        plan_note(plan,
+            "warning: %s lacks the last writes that its shard received during an unfinished move "
+            "(see slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
+            "primary before you start it",
+            finding_node_name(model, stale).text);
 }
 
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
-    plan_build_note_restart(plan, model);
+    plan_build_note_losses(plan, model);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);

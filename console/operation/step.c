@@ -130,7 +130,7 @@ static void step_take_sample(struct operation *operation, int64_t now)
 }
 
 /* Its own file, or that of the command that it is a part of. NULL: there is none. */
-static struct operation_file *step_file(const struct operation *operation)
+struct operation_file *step_file(const struct operation *operation)
 {
     return operation->file != NULL ? operation->file : operation->options.file;
 }

@@ -186,6 +186,8 @@ void step_join_refuse(struct operation *operation, int node);
 void step_run(struct operation *operation);
 /* The running step is done: the next one begins. */
 void step_done(struct operation *operation);
+/* The file of the operation, or of the larger one that it is a part of; NULL: there is none. */
+struct operation_file *step_file(const struct operation *operation);
 /* Records the new ID of a node in the plan and in the operation's file. */
 void step_change_id(struct operation *operation, int node, const struct node_id *id);
 /* The start of a command line for the cluster. It names this node and two others, because this one

@@ -96,12 +96,17 @@ struct move_crossing {
 struct move_replicas {
     unsigned arrived, safe; /* safe: those that a replica has, too */
     unsigned asked;         /* `arrived` when the current query began; 0: there is none */
-    bool asking;            /* the target hasn't answered yet */
+    unsigned asking;        /* `arrived` when the target was last asked; 0: it has answered */
     int64_t offset;         /* that a replica must have reached; -1: not known yet */
     int64_t since;          /* client_now() when the query began */
     int look_ms;            /* until it is repeated */
     bool told, gave_up;     /* the user knows of the wait; it took too long */
     struct event *timer;
+    struct { /* the first position of the target that includes this many arrivals */
+        unsigned arrived;
+        char replid[NODE_ID_LEN + 1];
+        int64_t offset;
+    } last;
     struct move_replica {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */

@@ -4,8 +4,8 @@
  *
  * So whatever arrives at the target is counted, keys and slots alike. When more than AHEAD arrivals
  * aren't at any replica, the move waits. It begins when a replica has what the target had before,
- * and ends when one has everything. Without a connected replica, it waits only if one that is
- * running could be elected.
+ * and ends when one has everything. If a running replica could be elected, connected or not, only
+ * such replicas count. Otherwise the move waits for any server that is connected as a replica.
  *
  * The target reports the offset of its last write, and a replica that has reached it has all
  * earlier writes. The replicas are queried directly, because they report to their primary only once
@@ -19,6 +19,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/takeover.h"
+#include "console/operation/operation_file.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -82,13 +83,26 @@ static void step_replicas_are_safe(struct operation *operation)
     step_replicas_go_on(operation);
 }
 
+/* Saves the offset that a successor of the target needs, if anything has moved that it may lack.
+ * Returns whether that is so. */
+static bool step_replicas_record_risk(struct operation *operation)
+{
+    const struct move_replicas *replicas = &operation->move->replicas;
+    if (replicas->arrived == 1 || replicas->offset < 0)
+        return false;
+    operation_file_needs_offset(
+        step_file(operation->whole), replicas->last.replid, replicas->last.offset);
+    return true;
+}
+
 static void step_replicas_give_up(struct operation *operation, int64_t waited)
 {
     struct step_move *move = operation->move;
     struct format age;
     if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
-            "for %s, no replica of %s has kept up: if it failed now, the keys just moved would be "
+            "for %s, no replica that could replace %s has kept up: if it failed now, the keys just "
+            "moved would be "
             "lost",
             format_duration(&age, waited), step_node_name(operation, move->target));
         move->failed_at = move->target;
@@ -105,6 +119,8 @@ static void step_replicas_look_again(struct operation *operation)
     int64_t waited = client_now() - replicas->since;
     struct timeval wait = { 0, replicas->look_ms * 1000 };
     replicas->look_ms = replicas->look_ms < LOOK_MAX_MS / 2 ? 2 * replicas->look_ms : LOOK_MAX_MS;
+    if (waited >= TELL_MS)
+        step_replicas_record_risk(operation);
     if (waited >= TELL_MS && !replicas->told) {
         replicas->told = true;
         step_log(operation,
@@ -162,24 +178,6 @@ static void step_replicas_ask_one(
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
 }
 
-/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". This offset is used only if slotctl
- * can't connect to the replica or is refused by it: a replica that hangs may have all keys, but
- * hears of no slots. Returns whether it is used. */
-static bool step_replicas_read_one(struct operation *operation, unsigned number, struct bytes value)
-{
-    struct address address = { 0 };
-    unsigned port;
-    long long offset = -1;
-    char text[200];
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
-    if (sscanf(text, "ip=%45[^,],port=%u,state=online,offset=%lld", address.ip, &port, &offset) < 2)
-        return false;
-    address.port = (uint16_t)port;
-    step_replicas_ask_one(operation, number, &address);
-    return operation->move->replicas.nodes[number].unreachable &&
-           offset >= operation->move->replicas.offset;
-}
-
 static int step_replicas_find_target(const struct operation *operation)
 {
     return model_find_id(
@@ -194,41 +192,119 @@ static bool step_replicas_may_be_elected(const struct operation *operation)
            takeover_find_candidate(operation->options.model, target) != MODEL_NOBODY;
 }
 
+/* Whether the keys are safe on the replica that the target lists with this address. Tools have no
+ * port. An unknown address may be that of a server outside the cluster; but behind NAT, it may also
+ * be that of a member which isn't known to be disconnected. */
+static bool step_replicas_counts(const struct operation *operation, const struct address *listed)
+{
+    const struct model *model = operation->options.model;
+    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
+    bool may_be_candidate = false;
+    if (listed->port == 0 || !step_replicas_may_be_elected(operation))
+        return listed->port != 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica || !node_id_equal(&node->primary, target))
+            continue;
+        bool stands = takeover_will_stand(model, node);
+        if (address_equal(&node->address, listed))
+            return stands;
+        may_be_candidate |= stands && (!finding_has_figures(node) || node->figures.link_up);
+    }
+    return may_be_candidate;
+}
+
+enum listed_replica { LISTED_IGNORED, LISTED_ASKED, LISTED_HAS_ALL };
+
+/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". This offset is used only if slotctl
+ * can't connect to the replica or is refused by it: a replica that hangs may have all keys, but
+ * hears of no slots. */
+static enum listed_replica step_replicas_read_one(
+    struct operation *operation, unsigned number, struct bytes value)
+{
+    struct move_replicas *replicas = &operation->move->replicas;
+    struct address address = { 0 };
+    unsigned port;
+    long long offset = -1;
+    char text[200];
+    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
+    if (sscanf(text, "ip=%45[^,],port=%u,state=online,offset=%lld", address.ip, &port, &offset) < 2)
+        return LISTED_ASKED;
+    address.port = (uint16_t)port;
+    if (!step_replicas_counts(operation, &address))
+        return LISTED_IGNORED;
+    step_replicas_ask_one(operation, number, &address);
+    return replicas->nodes[number].unreachable && offset >= replicas->offset ? LISTED_HAS_ALL
+                                                                             : LISTED_ASKED;
+}
+
+/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. */
+static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
+{
+    bool waits = step_replicas_may_be_elected(operation);
+    struct bytes value;
+    char field[16];
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
+        snprintf(field, sizeof field, "slave%u", i);
+        enum listed_replica listed = reply_field(info, field, &value)
+                                         ? step_replicas_read_one(operation, i, value)
+                                         : LISTED_IGNORED;
+        if (listed == LISTED_HAS_ALL)
+            return false;
+        waits |= listed == LISTED_ASKED;
+    }
+    return waits;
+}
+
+static void step_replicas_read_offset(struct move_replicas *replicas, struct bytes info)
+{
+    int64_t offset = reply_field_number(info, "master_repl_offset", 0);
+    struct bytes replid = { "", 0 };
+    if (replicas->offset < 0)
+        replicas->offset = offset;
+    if (replicas->last.arrived == replicas->asking)
+        return;
+    reply_field(info, "master_replid", &replid);
+    replicas->last.arrived = replicas->asking;
+    replicas->last.offset = offset;
+    snprintf(replicas->last.replid, sizeof replicas->last.replid, "%.*s",
+        BYTES_SHOWN(replid, NODE_ID_LEN));
+}
+
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. */
 static void step_replicas_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct move_replicas *replicas = &operation->move->replicas;
     struct bytes info = { NULL, 0 }, value;
-    char field[16];
-    bool safe = error != NULL || !reply_text(reply, &info) ||
-                (reply_field_number(info, "connected_slaves", 0) == 0 &&
-                    (reply_field(info, "master_link_status", &value) ||
-                        !step_replicas_may_be_elected(operation)));
-    replicas->asking = false;
+    bool is_primary = error == NULL && reply_text(reply, &info) &&
+                      !reply_field(info, "master_link_status", &value);
+    if (is_primary && replicas->asked != 0)
+        step_replicas_read_offset(replicas, info);
+    replicas->asking = 0;
     if (replicas->asked == 0) { /* a replica was faster */
         step_replicas_ask_if(operation, ENOUGH);
         step_replicas_go_on(operation);
         return;
     }
-    if (replicas->offset < 0)
-        replicas->offset = reply_field_number(info, "master_repl_offset", 0);
-    for (unsigned i = 0; !safe && i < PLAN_REPLICAS_MAX; i++) {
-        snprintf(field, sizeof field, "slave%u", i);
-        safe = reply_field(info, field, &value) && step_replicas_read_one(operation, i, value);
-    }
-    if (safe)
-        step_replicas_are_safe(operation);
-    else
+    if (!is_primary && step_replicas_record_risk(operation))
+        step_log(operation,
+            "warning: %s no longer answers as a primary, and no replica has confirmed the keys "
+            "just "
+            "moved. If it has failed, they may be lost: copy its files before you start it again",
+            step_node_name(operation, node));
+    if (is_primary && step_replicas_ask_listed(operation, info))
         step_replicas_look_again(operation);
+    else
+        step_replicas_are_safe(operation);
 }
 
 static void step_replicas_ask(struct operation *operation)
 {
     struct move_replicas *replicas = &operation->move->replicas;
-    if (replicas->asking)
+    if (replicas->asking != 0)
         return;
-    replicas->asking = true;
+    replicas->asking = replicas->arrived;
     if (replicas->asked == 0) {
         replicas->asked = replicas->arrived;
         replicas->since = client_now();
@@ -257,7 +333,7 @@ void step_move_replicas_note(struct operation *operation)
 bool step_move_replicas_have_all(struct operation *operation)
 {
     step_replicas_ask_if(operation, 0);
-    return !operation->move->replicas.asking && step_replicas_have(operation->move, 0);
+    return operation->move->replicas.asking == 0 && step_replicas_have(operation->move, 0);
 }
 
 /* --- replicas that don't know of the import, see open_slots.h --- */

@@ -70,23 +70,45 @@ static void moved_keys_outlive_the_target(void)
 
 TEST_BOTH(console_takeover, moved_keys_outlive_the_target, VARIANT_TEST)
 
-/* Slots move from node 0 to node 1, and the replica of one of them can't connect. */
+/* Lets a client that has sent PSYNC acknowledge all writes, as `slotctl import --follow` does. */
+static void acknowledge_all(struct client *follower, struct node *primary)
+{
+    client_queue(follower, "REPLCONF ACK %s",
+        scratch_printf("%lld", (long long)node_info_number(primary, "master_repl_offset")));
+    client_flush(follower);
+}
+
+/* Slots move from node 0 to node 1, and a replica of one of them can't connect. The other one
+ * is in sync, but won't be elected, and neither will a tool that follows the primary. */
 static void expect_move_to_wait_for_replica(int of, const char *method, const char *message)
 {
     struct cluster *cluster = cluster_start(2, 1, "cluster-replica-validity-factor 0\n");
     struct node *primary = cluster->nodes[of], *replica = cluster_replica_of(cluster, primary);
+    struct node *sibling = cluster_add_node(cluster, NULL);
+    node_expect(sibling, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    cluster_meet_node(cluster, sibling);
+    wait_until(
+        20000, strcmp(node_text(sibling, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
     const char *output = scratch_printf("%s/reshard", scratch_folder());
     int port = cluster_first_port(cluster), status = 0;
     cluster_fill(cluster, "k", 1000);
     slotctl_wait_clean(cluster);
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(replica, "1", "CLIENT KILL TYPE master");
-    wait_until(20000, node_info_is(primary, "connected_slaves", "0"));
+    wait_until(20000, node_info_is(primary, "connected_slaves", "1"));
+    struct client *follower = client_open(node_port(primary));
+    client_queue(follower, "PSYNC ? -1");
+    client_flush(follower);
+    wait_until(
+        20000, (acknowledge_all(follower, primary),
+                   strstr(node_text(primary, "INFO replication"), "port=0,state=online") != NULL));
     pid_t pid = slotctl_start(
         output, scratch_printf("-p %d --yes reshard --to %d --range 0-299 --move-method %s", port,
                     node_port(cluster->nodes[1]), method));
-    wait_until(30000, slotctl_has_ended(pid) || has_text(output, message));
+    wait_until(30000,
+        (acknowledge_all(follower, primary), slotctl_has_ended(pid) || has_text(output, message)));
     cr_expect(has_text(output, message), "%s", file_read(output, NULL));
+    client_close(follower);
     node_kill(replica);
     wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
@@ -101,6 +123,31 @@ Test(console_takeover, a_move_waits_for_a_replica_that_has_lost_its_connection, 
 Test(console_takeover, an_atomic_move_names_the_replica_that_it_waits_for, CASE_TEST)
 {
     expect_move_to_wait_for_replica(0, "atomic", "can't change owner until replica");
+}
+
+Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
+    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", 10000);
+    slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    int64_t keys = node_integer(target, "DBSIZE");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes reshard --to %d --range 0-1999 --move-method keys --rate 100",
+            port, node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > keys);
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    wait_until(30000, has_text(output, "until a replica of"));
+    node_kill(target);
+    wait_until(30000, node_has_role(replica, "master"));
+    wait_until(90000, slotctl_has_ended(pid));
+    cr_expect(has_text(output, "they may be lost"), "%s", file_read(output, NULL));
+    cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("moved keys may be lost"), "%s", slotctl_output);
 }
 
 /* Makes the replica believe that `source` still has the slot, with a newer epoch than that of its
