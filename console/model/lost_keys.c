@@ -102,6 +102,17 @@ static int64_t lost_keys_count_plausible(
     return (int64_t)fmin(estimate, (double)had->seen.expires);
 }
 
+/* How many keys have probably left with slots since the last poll of the previous process. Keys
+ * are unevenly spread, so the estimate is doubled unless none is left. */
+static int64_t lost_keys_count_moved(
+    const struct model_shard_keys *had, const struct model_shard *shard, int64_t kept)
+{
+    if (shard->slot_count >= had->slots)
+        return 0;
+    double share = (double)(had->slots - shard->slot_count) / had->slots;
+    return (int64_t)ceil((double)had->seen.keys * share * (kept > 0 ? 2 : 1));
+}
+
 /* Compares a new primary process with the previous one. If it started empty, all its keys are
  * new. */
 static bool lost_keys_find_loss(const struct model *model, const struct model_shard *shard,
@@ -116,6 +127,7 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
         kept > seen->keys - had->missed)
         kept = seen->keys > had->missed ? seen->keys - had->missed : 0;
     int64_t few = kept == 0 ? 0 : seen->keys / FEW_OF > FEW ? seen->keys / FEW_OF : FEW;
+    few += lost_keys_count_moved(had, shard, kept);
     int64_t expired = is_refilled && primary->figures.loaded_expired <= 0
                           ? 0
                           : lost_keys_count_expired(seen, &primary->figures) + had->expiring_hashes;
@@ -129,7 +141,9 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     *loss = lost_keys_event(wall, certain);
     text_print(loss->text, sizeof loss->text, "shard %s has lost %s of %s%s: %s %s", shard->letter,
         format_count(&lost, seen->keys - kept), format_keys(&all, seen->keys),
-        certain ? "" : ", unless they had expired or been deleted",
+        !certain                         ? ", unless they had expired or been deleted"
+        : shard->slot_count < had->slots ? ", except for any that had just moved to another shard"
+                                         : "",
         finding_node_name(model, shard->primary).text,
         restarted ? "was restarted without them" : "took over without them");
     return true;
@@ -147,7 +161,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             continue;
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
-        if (!same && !slept && had->slots == shard->slot_count &&
+        if (!same && !slept && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
                 lost_keys_find_loss(model, shard, had, wall, &had->loss))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
