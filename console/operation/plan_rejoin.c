@@ -278,7 +278,8 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
 }
 
 /* A replica that is elected while the node joins gets the same config epoch, and one of the two
- * then deletes its keys. Without an address, the old ID never becomes suspect if it isn't yet. */
+ * then deletes its keys. It repeats a failed election indefinitely. Without an address, the old
+ * ID never becomes suspect if it isn't yet. */
 static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct recovery *recovery)
 {
     const struct model *model = rejoin->model;
@@ -287,8 +288,7 @@ static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct
     int64_t age;
     for (int i = 0; i < (int)model->node_count; i++)
         is_suspect |= model_opinion(model, i, rejoin->old, &age) >= MODEL_THINKS_PFAIL;
-    if (replica == MODEL_NOBODY || !is_suspect || !recovery->has_votes ||
-        takeover_time_left(model, model->nodes[rejoin->old]) == 0)
+    if (replica == MODEL_NOBODY || !is_suspect || !recovery->has_votes)
         return true;
     return error_set(rejoin->error,
         "replica %s may be elected in place of %s at any moment. Wait for that, and repeat this "

@@ -1235,6 +1235,9 @@ Test(console_recovery, a_node_does_not_take_its_old_slots_during_an_election)
     replica->no_failover = false;
     expect_plan_refused(
         plan_rejoin(model, old, &address, true, &plan, &error), &error, "may be elected");
+    model->nodes[old]->lost_at = model->nodes[old]->heard_at = model->merged_at - 3600000;
+    expect_plan_refused(/* the majority may only just have returned */
+        plan_rejoin(model, old, &address, true, &plan, &error), &error, "may be elected");
     replica->no_failover = true;
     cr_assert(plan_rejoin(model, old, &address, true, &plan, &error), "%s", error.text);
     plan_free(&plan);
