@@ -383,7 +383,7 @@ static void fix_print_end(const struct fix *fix)
         notes |= finding->severity == FINDING_NOTE;
         others |= finding->severity != FINDING_NOTE && !fix_is_loss(finding);
     }
-    if (fix->emptied > 0 && !fix->lost && !fix->cli->options.dry_run)
+    if (fix->emptied > 0 && !fix->cli->options.dry_run)
         cli_print(fix->cli,
             "the repairs are done, but no keys were found for %u of the slots that had no owner: "
             "any keys that they contained are lost\n",
@@ -391,7 +391,7 @@ static void fix_print_end(const struct fix *fix)
     else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
-            : fix->lost ? "everything is repaired, but keys may have been lost: see above"
+            : fix->lost ? "the repairs are done, but keys may have been lost: see above"
                         : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",

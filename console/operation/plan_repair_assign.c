@@ -153,6 +153,15 @@ static int64_t plan_repair_count_last_seen(const struct model *model, const stru
     return keys;
 }
 
+/* Whether each slot still has an owner according to some node, and only that owner disagrees. */
+static bool plan_repair_were_given_up(const struct model *model, const struct slot_set *slots)
+{
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(slots, s) && !model->slots[s].denied)
+            return false;
+    return true;
+}
+
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
  * slots and with what their last owner was seen with. If not, the keys may be on a running node
  * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
@@ -185,6 +194,11 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
     int64_t lost = plan_repair_count_last_seen(model, slots); /* this count may be outdated */
     expected = lost > expected ? lost : expected;
+    if (found == 0 && expected == 0 && !plan_repair_were_given_up(model, slots))
+        return plan_repair_may_lose(repair,
+            "no known node has keys in these slots. If their owner was forgotten (CLUSTER FORGET), "
+            "assigning them would delete its keys: start that node if it is down, and rejoin it "
+            "first with slotctl -h THAT_NODE fix. If they have never had keys, nothing is lost");
     if (found * SHARE >= expected)
         return true;
     struct format most, few;

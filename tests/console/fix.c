@@ -56,7 +56,11 @@ static void slots_go_to_the_node_with_their_keys(void)
 
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTS %u", empty);
-    cr_expect_eq(slotctl("-p %d fix --yes", node_port(owner)), 0, "%s", slotctl_output);
+    /* The slot looks the same as that of a primary which the others have forgotten. */
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(owner)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("If their owner was forgotten"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix --yes --accept-loss %u", node_port(owner), empty), 0, "%s",
+        slotctl_output);
     cr_expect(slotctl_printed("no keys were found for 1 of the slots"), "%s", slotctl_output);
 }
 
@@ -579,7 +583,8 @@ Test(console_fix, a_node_that_has_become_a_replica_gets_no_slots, CASE_TEST)
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "CLUSTER DELSLOTS 0");
     wait_until(20000, strcmp(node_text(replica, "CLUSTER DELSLOTS 0"), "OK") != 0);
-    slotctl_hold(scratch_printf("-p %d fix slots-without-owner", node_port(primary)));
+    slotctl_hold(
+        scratch_printf("-p %d fix slots-without-owner --accept-loss 0", node_port(primary)));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_has_role(primary, "slave"));
     cr_expect(slotctl_release() == 1 && slotctl_printed("is now a replica"), "%s", slotctl_output);

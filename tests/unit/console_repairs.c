@@ -248,6 +248,7 @@ Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
     cr_assert(model_is_forgotten(model, forgotten));
     for (int port = 7001; port <= 7003; port++)
         slot_set_add(&model->nodes[fake_cluster_find(model, port)]->counted, 100);
+    fake_cluster_say_keys(model, 7001, 100, 1);
     const struct finding *unowned = fake_cluster_finding(model, "slots-without-owner");
     cr_assert_not_null(unowned);
     cr_assert(plan_repair(model, unowned, NULL, &plan, &error), "%s", error.text);
@@ -474,7 +475,7 @@ Test(console_repairs, findings_that_come_and_go_count)
     cr_expect_not(findings_flapping_leaves_doubt(model));
 }
 
-/* No node owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
+/* No node owns slot 100, and the primaries have been counted. refusal: NULL if it is assigned. */
 static void expect_assignment(const char *refusal)
 {
     struct plan plan = { 0 };
@@ -492,6 +493,8 @@ Test(console_repairs, slots_are_not_assigned_while_a_replica_without_a_primary_h
     fake_cluster_create(model, "0-99 101-5460", "10923-16383");
     struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
     replica->figures.keys = 300;
+    expect_assignment("If their owner was forgotten");
+    fake_cluster_say_keys(model, 7001, 100, 1);
     expect_assignment(NULL);
     replica->primary = model->nodes[fake_cluster_find(model, 7004)]->id;
     expect_assignment("replica 7005 has 300 keys");
