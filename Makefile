@@ -319,6 +319,16 @@ check: deps ## run the long tests, and most others with sanitizers and valgrind
 		-g asan-unit -e TESTS=sanitized -e TEST_SLOWNESS=2 $(UNIT_asan) \
 		-g fuzz $(call FUZZ_RUNS,$(OUT_asan))
 
+.PHONY: check-every-case
+check-every-case: deps ## run all combinations of outages, and all pairs of operations, on slotd, Redis 8.6 and Valkey
+	$(BUILT) VARIANT=release all $(OUT_release)/tests/console/recovery $(OUT_release)/tests/console/at_once
+	for server in $(OUT_release)/slotd build/peers/redis-8.6/server build/peers/valkey/server; do \
+		[ -e $$server ] || { echo "$$server is missing: skipped"; continue; }; \
+		export EVERY_CASE=1 SERVER=$$server; \
+		$(OUT_release)/tests/console/recovery -j3 --filter '*/@(most_primaries_are|all_primaries_are|one_primary_is)_lost' && \
+		$(OUT_release)/tests/console/at_once --filter '*/no_pair_of_operations_loses_a_key' || exit 1; \
+	done
+
 .PHONY: valgrind
 valgrind: deps ## run all unit tests under valgrind
 	$(BUILT) VARIANT=release $(UNIT_release)

@@ -126,6 +126,12 @@ static void moves_in_a_ring_lose_nothing(void)
 TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing, VARIANT_TEST)
 TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
 
+Test(console_at_once, atomic_moves_of_redis_in_a_ring_lose_nothing, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    moves_in_a_ring_lose_nothing();
+}
+
 /* The name of a connection shows that another slotctl is moving slots to the node. */
 Test(console_at_once, redis_does_not_hand_over_during_an_atomic_migration, LONG_TEST)
 {

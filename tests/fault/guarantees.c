@@ -216,11 +216,12 @@ static void kill_primary_of_new_replica(struct cluster *cluster)
 }
 
 /* No node can elect the replica. An operator makes it take over before the primaries start
- * again. */
+ * again, its own without any data. */
 static void lose_most_primaries(struct cluster *cluster)
 {
     node_kill(hosts_node(cluster, 1));
     node_kill(hosts_node(cluster, 0));
+    folder_remove(node_path(hosts_node(cluster, 0), "appendonlydir"));
     struct node *replica = hosts_node(cluster, REPLICA);
     wait_until(LIMIT_MS, strstr(node_text(replica, "CLUSTER NODES"), "fail") != NULL);
     const char *output;

@@ -152,7 +152,7 @@ Test(persistence, aof_with_converted_line_ends_is_refused)
     char *path = aof_file(node);
     cr_assert_eq(shell_run(10000, NULL, "sed -i 's/\\r$//' '%s'", path), 0);
     long size = file_size(path);
-    node_expect_refusal(node, NULL);
+    node_expect_refusal(node, "offset 0");
     cr_expect_eq(file_size(path), size, "the file was changed");
 }
 
