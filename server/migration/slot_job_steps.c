@@ -108,13 +108,12 @@ int64_t slot_job_request_acks(void)
     return offset;
 }
 
-/* An acknowledgement does not say which node it comes from. So replicas outside the cluster, which
+/* An acknowledgement does not say which node it comes from. So servers outside the cluster, which
  * can't take over, have to acknowledge, too. */
 static size_t slot_job_count_needed_replicas(void)
 {
     const struct cluster_view *view = current_view_hold();
-    struct replicas_count count = replicas_count(0);
-    size_t members = 0, working = 0, servers = count.online - count.tools;
+    size_t members = 0, working = 0, online = replicas_count_servers(INT64_MIN);
     for (size_t i = 0; i < view->node_count; i++) {
         if (view->nodes[i].primary != view->myself)
             continue;
@@ -123,14 +122,14 @@ static size_t slot_job_count_needed_replicas(void)
     }
     current_view_release(view);
     if (working == 0) /* a replica that has stalled may wake up and take over with what it has */
-        return members > 0 && servers > 0 ? 1 + count.tools : 0;
-    return working + count.tools + (servers > members ? servers - members : 0);
+        return members > 0 && online > 0;
+    return working + (online > members ? online - members : 0);
 }
 
 bool slot_job_is_safe(int64_t offset, bool synced)
 {
     const struct aof *aof = persistence_aof();
-    if (gate_count(replicas_gate(), offset) < slot_job_count_needed_replicas())
+    if (replicas_count_servers(offset) < slot_job_count_needed_replicas())
         return false;
     if (!aof_is_on(aof))
         return true;

@@ -312,9 +312,19 @@ struct replicas_count replicas_count(int64_t max_lag_ms)
         bool online = replica->state == REPLICA_ONLINE;
         count.attached += replica->state != REPLICA_INTRODUCED;
         count.online += online;
-        count.tools += online && replica->port == 0;
         count.good += online && now - replica->ack_ms <= max_lag_ms;
     }
+    pthread_mutex_unlock(&mutex);
+    return count;
+}
+
+size_t replicas_count_servers(int64_t acknowledged)
+{
+    size_t count = 0;
+    pthread_mutex_lock(&mutex);
+    for (const struct replica *replica = replicas.first; replica; replica = replica->next)
+        count += replica->state == REPLICA_ONLINE && replica->port != 0 &&
+                 gate_follower_offset(replica->follower) >= acknowledged;
     pthread_mutex_unlock(&mutex);
     return count;
 }

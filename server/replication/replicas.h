@@ -56,9 +56,11 @@ bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replic
  * within max_lag_ms. */
 struct replicas_count {
     size_t attached, online, good;
-    size_t tools; /* online, and without a listening port: they are no servers */
 };
 struct replicas_count replicas_count(int64_t max_lag_ms);
+/* How many online replicas have acknowledged the offset, not counting tools such as redis-cli,
+ * which announce no listening port. */
+size_t replicas_count_servers(int64_t acknowledged);
 
 /* ---- Attaching and leaving ---- */
 
