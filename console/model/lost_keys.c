@@ -14,6 +14,13 @@ enum {
     FEW_OF = 20,      /* or one key in this many, if that is more */
 };
 
+/* What tells keys that have moved from keys that are lost. */
+struct surroundings {
+    unsigned slots;      /* of the shard */
+    bool has_open_slots; /* the cluster */
+    int64_t other_keys;  /* of all other shards */
+};
+
 /* Indexed by shard number, which is never reused. */
 struct model_shard_keys {
     char run_id[41];             /* of the primary's process; empty: not known yet */
@@ -22,13 +29,15 @@ struct model_shard_keys {
     int64_t seen_at;             /* client_now() */
     int64_t expiring_hashes;
     double expiry_rate; /* keys per ms, since its start */
-    unsigned slots;
+    /* At the primary's last poll, and at the one before: other nodes are polled at other times. */
+    struct surroundings polls[2];
     struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
     int64_t missed;            /* how many it was missing at the last poll */
     /* The last new process that had less data, and the loss as it first appeared: clients may add
      * other keys later. */
     char lacking_run_id[41];
     struct model_event loss;
+    int64_t missing, few;  /* keys, and how many are no loss; 0 keys: `loss` has its text already */
     int64_t missing_since; /* client_now() when the first such process was seen; 0: none was */
 };
 
@@ -102,21 +111,10 @@ static int64_t lost_keys_count_plausible(
     return (int64_t)fmin(estimate, (double)had->seen.expires);
 }
 
-/* How many keys have probably left with slots since the last poll of the previous process. Keys
- * are unevenly spread, so the estimate is doubled unless none is left. */
-static int64_t lost_keys_count_moved(
-    const struct model_shard_keys *had, const struct model_shard *shard, int64_t kept)
-{
-    if (shard->slot_count >= had->slots)
-        return 0;
-    double share = (double)(had->slots - shard->slot_count) / had->slots;
-    return (int64_t)ceil((double)had->seen.keys * share * (kept > 0 ? 2 : 1));
-}
-
-/* Compares a new primary process with the previous one. If it started empty, all its keys are
- * new. */
+/* Compares a new primary process with the previous one, and sets had->loss if it has less data. If
+ * it started empty, all its keys are new. */
 static bool lost_keys_find_loss(const struct model *model, const struct model_shard *shard,
-    const struct model_shard_keys *had, int64_t wall, struct model_event *loss)
+    struct model_shard_keys *had, int64_t wall)
 {
     const struct model_node *primary = model->nodes[shard->primary];
     const struct model_last_seen *seen = &had->seen;
@@ -127,7 +125,6 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
         kept > seen->keys - had->missed)
         kept = seen->keys > had->missed ? seen->keys - had->missed : 0;
     int64_t few = kept == 0 ? 0 : seen->keys / FEW_OF > FEW ? seen->keys / FEW_OF : FEW;
-    few += lost_keys_count_moved(had, shard, kept);
     int64_t expired = is_refilled && primary->figures.loaded_expired <= 0
                           ? 0
                           : lost_keys_count_expired(seen, &primary->figures) + had->expiring_hashes;
@@ -135,23 +132,58 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
         seen->keys - expired - kept > few && (seen->keys > FEW || recovery_saves_nothing(primary));
     if (lost_keys_has_followed(had, primary))
         return false;
+    had->missing = 0;
     if (!certain && seen->keys - lost_keys_count_plausible(had, primary) - kept <= few)
-        return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, loss);
-    struct format lost, all;
-    *loss = lost_keys_event(wall, certain);
-    text_print(loss->text, sizeof loss->text, "shard %s has lost %s of %s%s: %s %s", shard->letter,
-        format_count(&lost, seen->keys - kept), format_keys(&all, seen->keys),
-        !certain                         ? ", unless they had expired or been deleted"
-        : shard->slot_count < had->slots ? ", except for any that had just moved to another shard"
-                                         : "",
-        finding_node_name(model, shard->primary).text,
-        restarted ? "was restarted without them" : "took over without them");
+        return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, &had->loss);
+    had->loss = lost_keys_event(wall, certain);
+    had->missing = seen->keys - kept;
+    had->few = few;
     return true;
+}
+
+/* How many keys may have moved to other shards since the previous process reported its own. */
+static int64_t lost_keys_count_moved(
+    const struct model_shard_keys *had, const struct surroundings *now)
+{
+    const struct surroundings *then = &had->polls[1];
+    bool may_have_moved = now->slots < then->slots || now->has_open_slots || then->has_open_slots;
+    return may_have_moved && now->other_keys > then->other_keys ? now->other_keys - then->other_keys
+                                                                : 0;
+}
+
+static void lost_keys_log(struct model *model, const struct model_shard *shard,
+    struct model_shard_keys *had, int64_t moved)
+{
+    struct format lost, all;
+    if (had->missing > 0 && had->missing - moved <= had->few)
+        return;
+    if (had->missing > 0)
+        text_print(had->loss.text, sizeof had->loss.text, "shard %s has lost %s%s of %s%s: %s %s",
+            shard->letter, moved > 0 ? "about " : "", format_count(&lost, had->missing - moved),
+            format_keys(&all, had->seen.keys),
+            had->loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted",
+            finding_node_name(model, shard->primary).text,
+            node_id_equal(&had->primary, &model->nodes[shard->primary]->id)
+                ? "was restarted without them"
+                : "took over without them");
+    model_log_copy(&model->log, &had->loss);
+}
+
+/* The keys of all primaries, as last reported. */
+static int64_t lost_keys_count_all(const struct model *model)
+{
+    int64_t keys = 0;
+    for (size_t i = 0; i < model->shard_count; i++)
+        if (model->shards[i].primary != MODEL_NOBODY)
+            keys += (int64_t)fmax(
+                (double)recovery_last_known(model->nodes[model->shards[i].primary]).keys, 0);
+    return keys;
 }
 
 void lost_keys_find(struct model *model, int64_t now, int64_t wall)
 {
     bool slept = model->merged_at != 0 && now - model->merged_at > SLEPT_MS;
+    int64_t all_keys = lost_keys_count_all(model);
     for (size_t i = 0; i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
         const struct model_node *primary =
@@ -160,17 +192,23 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             primary->figures.loading || primary->figures.replica || primary->run_id[0] == '\0')
             continue;
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
+        struct surroundings around = { shard->slot_count, model->open > 0,
+            all_keys - primary->figures.keys };
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (!same && !slept && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
-                lost_keys_find_loss(model, shard, had, wall, &had->loss))) {
+                lost_keys_find_loss(model, shard, had, wall))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
             had->missing_since = had->missing_since != 0 ? had->missing_since : now;
             if (now - had->missing_since < SETTLE_MS)
                 continue;
             had->loss.wall = wall;
-            model_log_copy(&model->log, &had->loss);
+            lost_keys_log(model, shard, had, lost_keys_count_moved(had, &around));
         }
+        bool is_new_poll = had->seen_at != primary->figures_at;
+        struct surroundings last = is_new_poll ? around : had->polls[0];
+        struct surroundings before =
+            !same || had->run_id[0] == '\0' ? around : had->polls[!is_new_poll];
         struct node_id incomplete = same ? had->incomplete : (struct node_id){ "" };
         int64_t missed = 0;
         for (unsigned m = 0; m < shard->member_count; m++) {
@@ -189,7 +227,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             .expiring_hashes = figures->expiring_hashes,
             .expiry_rate =
                 figures->uptime > 0 ? (double)figures->expired / (double)figures->uptime / 1000 : 0,
-            .slots = shard->slot_count };
+            .polls = { last, before } };
         memcpy(had->run_id, primary->run_id, sizeof had->run_id);
     }
 }

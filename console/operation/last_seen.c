@@ -56,6 +56,15 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
     return seen;
 }
 
+/* The number of slots that the node's key count refers to. Other nodes may have reported since its
+ * last poll that some have left it. */
+static unsigned last_seen_count_slots(const struct model_node *node)
+{
+    struct slot_set claimed = model_view_slots(&node->view, &node->id);
+    unsigned count = slot_set_count(&claimed);
+    return node->slot_count > 0 && count > node->slot_count ? count : node->slot_count;
+}
+
 /* Saves what the node has now. Returns whether that was worth it. */
 static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
 {
@@ -82,9 +91,10 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
                    "unsaved_changes", (json_int_t)figures->unsaved_changes, "replid2",
                    figures->replid2, "replid", figures->replid, "offset",
-                   (json_int_t)figures->offset, "slots", (int)owner->slot_count, "first_slot",
-                   (int)lost_keys_first_slot(owner), "is_replica", owner != node, "saving",
-                   (int)saving)) == 0;
+                   (json_int_t)figures->offset, "slots",
+                   (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
+                   "first_slot", (int)lost_keys_first_slot(owner), "is_replica", owner != node,
+                   "saving", (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

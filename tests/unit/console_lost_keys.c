@@ -61,28 +61,31 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
 }
 
-/* The shard has 5461 slots and keys. Then it has these, and a new process. */
-static bool is_reported_after_move(unsigned slots, int keys)
+/* The shard has 5461 slots and keys. Then it has a new process with `keys`. The model learns only
+ * later that it has these slots now, and that `moved` keys are in another shard. */
+static bool is_reported_after_move(unsigned slots, int moved, int keys)
 {
     teardown();
     setup();
     fake_cluster_say(model, 7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_say(model, 7002, "db0:keys=5461,expires=0\r\n");
     merge_at(40000);
-    model->shards[model->nodes[fake_cluster_find(model, 7001)]->shard].slot_count = slots;
     fake_cluster_say(model, 7001, scratch_printf("run_id:b\r\ndb0:keys=%d,expires=0\r\n", keys));
     merge_at(41000);
+    model->shards[model->nodes[fake_cluster_find(model, 7001)]->shard].slot_count = slots;
+    fake_cluster_say(model, 7002, scratch_printf("db0:keys=%d,expires=0\r\n", ALL + moved));
     merge_at(47000);
     return fake_cluster_finding(model, "keys-lost") != NULL;
 }
 
 Test(console_lost_keys, a_loss_during_a_reshard_is_told_from_the_keys_that_have_moved)
 {
-    cr_expect(is_reported_after_move(5500, 0));
-    cr_expect(is_reported_after_move(5500, 4000));
-    cr_expect(is_reported_after_move(5400, 0));
-    cr_expect(is_reported_after_move(1000, 0));
-    cr_expect_not(is_reported_after_move(4000, 3500));
-    cr_expect_not(is_reported_after_move(0, 0));
+    cr_expect(is_reported_after_move(5500, -39, 0));
+    cr_expect(is_reported_after_move(5500, -39, 4000));
+    cr_expect(is_reported_after_move(1000, 4461, 0));
+    cr_expect(is_reported_after_move(5461, 9000, 0), "clients have written to the other shard");
+    cr_expect_not(is_reported_after_move(5460, 4000, 1461), "one slot had most keys");
+    cr_expect_not(is_reported_after_move(0, 0, 0));
 }
 
 Test(console_lost_keys, a_shard_that_is_refilled_at_once_has_lost_its_keys)
