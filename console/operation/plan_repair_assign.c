@@ -153,15 +153,6 @@ static int64_t plan_repair_count_last_seen(const struct model *model, const stru
     return keys;
 }
 
-/* Whether each slot still has an owner according to some node, and only that owner disagrees. */
-static bool plan_repair_were_given_up(const struct model *model, const struct slot_set *slots)
-{
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (slot_set_has(slots, s) && !model->slots[s].denied)
-            return false;
-    return true;
-}
-
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
  * slots and with what their last owner was seen with. If not, the keys may be on a running node
  * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
@@ -194,11 +185,6 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
     int64_t lost = plan_repair_count_last_seen(model, slots); /* this count may be outdated */
     expected = lost > expected ? lost : expected;
-    if (found == 0 && expected == 0 && !plan_repair_were_given_up(model, slots))
-        return plan_repair_may_lose(repair,
-            "no known node has keys in these slots. If their owner was forgotten (CLUSTER FORGET), "
-            "assigning them would delete its keys: start that node if it is down, and rejoin it "
-            "first with slotctl -h THAT_NODE fix. If they have never had keys, nothing is lost");
     if (found * SHARE >= expected)
         return true;
     struct format most, few;
@@ -260,16 +246,47 @@ static void plan_repair_follow_neighbours(const struct slot_set *slots, int *hol
     }
 }
 
-/* Slots go to the primary that has most of their keys, or else to the one that had them last. */
-static bool plan_repair_choose_owners(const struct repair *repair, const struct shares *shares)
+/* By slot, the primary that has most of its keys, or else the one that had it last; MODEL_NOBODY:
+ * there is none. The caller frees the array. */
+static int *plan_repair_find_owners(const struct repair *repair)
 {
     const struct model *model = repair->model;
-    struct slot_set others = { { 0 } };
     int *holders = plan_repair_find_holders(model);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (holders[s] == MODEL_NOBODY && model->slots[s].denied)
             holders[s] = model->slots[s].owner;
     plan_repair_follow_neighbours(repair->finding->slots, holders);
+    return holders;
+}
+
+/* Whether something shows for each slot that a known node was its last owner. */
+static bool plan_repair_knows_owners(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    unsigned unknown = 0;
+    char why[480];
+    for (size_t i = 0; repair->uncounted && i < model->node_count; i++)
+        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
+            !plan_repair_has_all(repair, &model->nodes[i]->counted))
+            return true; /* checked again once the keys have been counted */
+    int *owners = plan_repair_find_owners(repair);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        unknown += slot_set_has(repair->finding->slots, s) && owners[s] == MODEL_NOBODY;
+    free(owners);
+    snprintf(why, sizeof why,
+        "nothing shows where the keys of %u of these slots are. If their owner was forgotten "
+        "(CLUSTER FORGET), assigning them would delete its keys: start that node if it is down, "
+        "and rejoin it first with slotctl -h THAT_NODE fix. If no node was forgotten, nothing is "
+        "lost",
+        unknown);
+    return unknown == 0 || plan_repair_may_lose(repair, why);
+}
+
+static bool plan_repair_choose_owners(const struct repair *repair, const struct shares *shares)
+{
+    const struct model *model = repair->model;
+    struct slot_set others = { { 0 } };
+    int *holders = plan_repair_find_owners(repair);
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = holders[s];
         if (!slot_set_has(repair->finding->slots, s))
@@ -356,7 +373,7 @@ bool plan_repair_assign(const struct repair *repair)
         return true;
     }
     if (!plan_repair_knows_all_keys(repair) || !plan_repair_knows_replicas(repair) ||
-        !plan_repair_finds_keys(repair))
+        !plan_repair_finds_keys(repair) || !plan_repair_knows_owners(repair))
         return false;
     struct shares shares = { memory_alloc_zeroed(model->node_count, sizeof *shares.sets),
         memory_alloc_zeroed(model->node_count, sizeof *shares.counts) };

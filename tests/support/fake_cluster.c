@@ -5,7 +5,6 @@
 #include "console/model/merge.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 const char *fake_cluster_id(int node)
 {
@@ -91,7 +90,6 @@ void fake_cluster_set_saving(
 void fake_cluster_say_keys(struct model *model, int port, unsigned slot, int32_t keys)
 {
     struct model_node *node = model->nodes[fake_cluster_find(model, port)];
-    free(node->strays);
     node->strays = memory_copy(&(struct model_stray){ (uint16_t)slot, keys }, sizeof *node->strays);
     node->stray_count = node->stray_capacity = 1;
     slot_set_add(&node->counted, slot);

@@ -500,6 +500,16 @@ Test(console_repairs, slots_are_not_assigned_while_a_replica_without_a_primary_h
     expect_assignment("replica 7005 has 300 keys");
 }
 
+/* They may have arrived in a move from a node that was then forgotten. */
+Test(console_repairs, keys_in_one_slot_do_not_show_who_had_the_others)
+{
+    fake_cluster_create(model, "0-99 1000-5460", "10923-16383");
+    for (int port = 7001; port <= 7003; port++)
+        slot_set_add_range(&model->nodes[fake_cluster_find(model, port)]->counted, 100, 999);
+    fake_cluster_say_keys(model, 7001, 100, 5000);
+    expect_assignment("If their owner was forgotten");
+}
+
 Test(console_repairs, the_slots_of_a_shard_that_is_gone_are_assigned_only_with_consent)
 {
     struct plan plan = { 0 };
