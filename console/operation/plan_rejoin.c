@@ -269,11 +269,15 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
     struct format keys, others;
     return error_set(rejoin->error,
         "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
-        "that. To keep the keys of %s, run SAVE on the replica, copy its RDB file, and repeat this "
-        "command with --accept-loss; slotctl restore FILE --missing then adds the keys that only "
-        "the replica had. To keep those of the replica, run slotctl failover %s --force first",
+        "that. First run SAVE on both, and copy their RDB files for slotctl restore FILE "
+        "--missing. To keep the keys of %s, %srepeat this command with --accept-loss. To keep "
+        "those of the replica, run slotctl failover %s --force first",
         name.text, format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
         format_count(&others, model->nodes[replica]->figures.keys), other.text, name.text,
+        takeover_will_stand(model, model->nodes[replica])
+            ? "temporarily set cluster-replica-no-failover yes on the replica, and if it is still "
+              "one, "
+            : "",
         other.text);
 }
 
@@ -291,9 +295,10 @@ static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct
     if (replica == MODEL_NOBODY || !is_suspect || !recovery->has_votes)
         return true;
     return error_set(rejoin->error,
-        "replica %s may be elected in place of %s at any moment. Wait for that, and repeat this "
-        "command. If it doesn't happen, first run CONFIG SET cluster-replica-no-failover yes on "
-        "the replica, and undo that afterwards",
+        "replica %s may be elected in place of %s at any moment. Run CONFIG SET "
+        "cluster-replica-no-failover yes on it, repeat this command, and undo the setting "
+        "afterwards. If it has been elected by then, omit --accept-loss, which would delete the "
+        "returning node's keys",
         finding_node_name(model, replica).text, finding_node_name(model, rejoin->old).text);
 }
 
