@@ -214,6 +214,12 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         cli->error[0] = '\0';
         code = CLI_DONE;
     }
+    if (code == CLI_DONE && !cli->may_have_lost_keys && /* no plan was needed */
+        json_object_get(entry->state, "needed_offsets") != NULL &&
+        interrupted_find_lost_arrivals(cli->model, &error)) {
+        cli_print(cli, "%s\n", error.text);
+        cli->may_have_lost_keys = !cli->options.dry_run;
+    }
     file = cli->file; /* NULL if the command has replaced it */
     cli->file = outer;
     operation_file_close(

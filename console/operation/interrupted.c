@@ -52,6 +52,38 @@ void interrupted_forget_undone(struct model *model)
     operation_file_free_all(&entries);
 }
 
+/* How far the primary that continues this replication history has it; -1: none is known to. */
+static int64_t interrupted_find_offset(const struct model *model, const char *replid, int *primary)
+{
+    int64_t best = -1;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_figures *figures = &model->nodes[i]->figures;
+        int64_t offset = strcmp(figures->replid, replid) == 0    ? figures->offset
+                         : strcmp(figures->replid2, replid) == 0 ? figures->second_offset - 1
+                                                                 : -1;
+        if (offset > best && !model->nodes[i]->replica && model->nodes[i]->slot_count > 0 &&
+            finding_has_figures(model->nodes[i])) {
+            best = offset;
+            *primary = i;
+        }
+    }
+    return best;
+}
+
+/* Whether primaries are known to have all keys that the operation has moved. */
+static bool interrupted_has_arrived(const struct operation_entry *entry, const struct model *model)
+{
+    const char *replid;
+    json_t *needed;
+    int primary;
+    json_object_foreach(json_object_get(entry->state, "needed_offsets"), replid, needed)
+    {
+        if (interrupted_find_offset(model, replid, &primary) < json_integer_value(needed))
+            return false;
+    }
+    return true;
+}
+
 void interrupted_read(const struct model *model, struct operation_entries *entries)
 {
     size_t kept = 0;
@@ -60,7 +92,8 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
         struct operation_entry entry = entries->items[i];
         struct error error;
         bool is_of = operation_about_is_of(entry.about, model);
-        bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model);
+        bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model) &&
+                       interrupted_has_arrived(&entry, model);
         if (is_over)
             operation_file_remove(entry.number, &error);
         if (is_of && !is_over && !interrupted_is_undone(&entry, model)) {
@@ -103,39 +136,47 @@ static bool interrupted_has_restarted(
            !node->replica && finding_has_figures(node) && json_integer_value(began) < started;
 }
 
-/* Whether it continues the replication history of a target from before some keys had arrived. */
-static bool interrupted_lacks_arrivals(
-    const struct operation_entry *entry, const struct model_node *node)
-{
-    const json_t *offsets = json_object_get(entry->state, "needed_offsets");
-    return !node->replica && finding_has_figures(node) && node->figures.second_offset > 0 &&
-           node->figures.second_offset <=
-               json_integer_value(json_object_get(offsets, node->figures.replid2));
-}
-
-static int interrupted_find_node(const struct model *model,
-    bool (*matches)(const struct operation_entry *entry, const struct model_node *node))
+int interrupted_find_restarted(const struct model *model)
 {
     struct operation_entries entries;
     int found = MODEL_NOBODY;
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         for (int n = 0; n < (int)model->node_count; n++)
-            if (matches(&entries.items[i], model->nodes[n]) &&
+            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]) &&
                 !operation_about_is_reached(entries.items[i].about, model))
                 found = n;
     operation_file_free_all(&entries);
     return found;
 }
 
-int interrupted_find_restarted(const struct model *model)
+bool interrupted_find_lost_arrivals(const struct model *model, struct error *warning)
 {
-    return interrupted_find_node(model, interrupted_has_restarted);
-}
-
-int interrupted_find_stale_successor(const struct model *model)
-{
-    return interrupted_find_node(model, interrupted_lacks_arrivals);
+    struct operation_entries entries;
+    int found = MODEL_NOBODY;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        const char *replid;
+        json_t *needed;
+        json_object_foreach(
+            json_object_get(entries.items[i].state, "needed_offsets"), replid, needed)
+        {
+            int node;
+            int64_t offset = interrupted_find_offset(model, replid, &node);
+            found = offset >= 0 && offset < json_integer_value(needed) &&
+                            strcmp(model->nodes[node]->figures.replid, replid) != 0
+                        ? node
+                        : found;
+        }
+    }
+    operation_file_free_all(&entries);
+    if (found != MODEL_NOBODY)
+        error_set(warning,
+            "warning: %s lacks the last writes that its shard received during an unfinished move "
+            "(see slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
+            "primary before you start it",
+            finding_node_name(model, found).text);
+    return found != MODEL_NOBODY;
 }
 
 bool interrupted_was_killed(const struct operation_entry *entry)

@@ -19,9 +19,9 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 /* A primary that has restarted since an unfinished operation began to move slots from or to it, and
  * had no append-only file then; or MODEL_NOBODY. */
 int interrupted_find_restarted(const struct model *model);
-/* A primary that has replaced the target of an unfinished move without all of its writes; or
- * MODEL_NOBODY. */
-int interrupted_find_stale_successor(const struct model *model);
+/* Whether a primary has replaced the target of an unfinished move without all of its writes. If so,
+ * sets the warning. */
+bool interrupted_find_lost_arrivals(const struct model *model, struct error *warning);
 /* From now on, interrupted reshards and rebalances continue with the node that replaces another. */
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 

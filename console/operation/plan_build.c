@@ -686,20 +686,17 @@ bool plan_check_redis_leftovers(
 /* Nothing records how many keys an interrupted operation had moved. */
 static void plan_build_note_losses(struct plan *plan, const struct model *model)
 {
-    int restarted = interrupted_find_restarted(model),
-        stale = interrupted_find_stale_successor(model);
-    plan->may_have_lost_keys |= restarted != MODEL_NOBODY || stale != MODEL_NOBODY;
+    struct error warning;
+    int restarted = interrupted_find_restarted(model);
+    bool lacks_arrivals = interrupted_find_lost_arrivals(model, &warning);
+    plan->may_have_lost_keys |= restarted != MODEL_NOBODY || lacks_arrivals;
     if (restarted != MODEL_NOBODY)
         plan_note(plan,
             "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
             "append-only file, so it may have lost keys in any of its slots",
             finding_node_name(model, restarted).text);
-    if (stale != MODEL_NOBODY)
-        plan_note(plan,
-            "warning: %s lacks the last writes that its shard received during an unfinished move "
-            "(see slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
-            "primary before you start it",
-            finding_node_name(model, stale).text);
+    if (lacks_arrivals)
+        plan_note(plan, "%s", warning.text);
 }
 
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)

@@ -52,6 +52,7 @@ bool step_move_is_ending(const struct operation *operation)
 static void step_move_finish(struct operation *operation)
 {
     step_move_log_conflicts(operation);
+    step_move_replicas_finish(operation);
     step_end(operation,
         operation->move->failing ? OPERATION_FAILED
         : operation->cancelling  ? OPERATION_CANCELLED

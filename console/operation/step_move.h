@@ -94,7 +94,9 @@ struct move_crossing {
 /* How much of what has arrived at the target is also on its replicas, see step_move_replicas.c.
  * Arrivals are batches of keys, and slots. */
 struct move_replicas {
-    unsigned arrived, safe; /* safe: those that a replica has, too */
+    unsigned arrived, safe; /* safe: those that the move no longer waits for */
+    unsigned confirmed;     /* those that a replica is known to have, or that need none */
+    unsigned recorded;      /* those that the offset in the operation's file includes */
     unsigned asked;         /* `arrived` when the current query began; 0: there is none */
     unsigned asking;        /* `arrived` when the target was last asked; 0: it has answered */
     int64_t offset;         /* that a replica must have reached; -1: not known yet */
@@ -102,11 +104,6 @@ struct move_replicas {
     int look_ms;            /* until it is repeated */
     bool told, gave_up;     /* the user knows of the wait; it took too long */
     struct event *timer;
-    struct { /* the first position of the target that includes this many arrivals */
-        unsigned arrived;
-        char replid[NODE_ID_LEN + 1];
-        int64_t offset;
-    } last;
     struct move_replica {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */
@@ -300,6 +297,8 @@ bool step_move_replicas_keep_up(const struct step_move *move);
 /* Whether a replica has everything, or none had it in time. If not, step_move_begin is called
  * later. */
 bool step_move_replicas_have_all(struct operation *operation);
+/* At the end of the step: fails it if the target was lost before a replica had everything. */
+void step_move_replicas_finish(struct operation *operation);
 /* Makes the step fail if the target has gained a replica that can't learn of an import. */
 void step_move_replicas_check(struct operation *operation);
 /* Whether a replica has missed the start of the import, and would learn of it if the target were

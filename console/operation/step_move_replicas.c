@@ -42,6 +42,11 @@ static bool step_replicas_have(const struct step_move *move, unsigned all_but)
     return replicas->arrived - replicas->safe <= all_but;
 }
 
+static bool step_replicas_are_planned(const struct operation *operation)
+{
+    return node_id_is_set(&operation->plan.nodes[operation->move->target].replicas[0]);
+}
+
 /* Starts a query if more than `all_but` arrivals may not be at any replica. */
 static void step_replicas_ask_if(struct operation *operation, unsigned all_but)
 {
@@ -71,28 +76,19 @@ static void step_replicas_go_on(struct operation *operation)
         step_move_begin(operation);
 }
 
-/* A replica has all that had arrived when the target was asked, or there is none to wait for. */
-static void step_replicas_are_safe(struct operation *operation)
+/* is_safe: a replica has all that had arrived when the target was asked, or there is none to wait
+ * for. Otherwise that can't be found out. */
+static void step_replicas_end_query(struct operation *operation, bool is_safe)
 {
     struct move_replicas *replicas = &operation->move->replicas;
     event_del(replicas->timer);
+    if (is_safe)
+        replicas->confirmed = replicas->asked;
     replicas->safe = replicas->asked;
     replicas->asked = 0;
     replicas->offset = -1;
     step_replicas_ask_if(operation, ENOUGH);
     step_replicas_go_on(operation);
-}
-
-/* Saves the offset that a successor of the target needs, if anything has moved that it may lack.
- * Returns whether that is so. */
-static bool step_replicas_record_risk(struct operation *operation)
-{
-    const struct move_replicas *replicas = &operation->move->replicas;
-    if (replicas->arrived == 1 || replicas->offset < 0)
-        return false;
-    operation_file_needs_offset(
-        step_file(operation->whole), replicas->last.replid, replicas->last.offset);
-    return true;
 }
 
 static void step_replicas_give_up(struct operation *operation, int64_t waited)
@@ -102,8 +98,7 @@ static void step_replicas_give_up(struct operation *operation, int64_t waited)
     if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
             "for %s, no replica that could replace %s has kept up: if it failed now, the keys just "
-            "moved would be "
-            "lost",
+            "moved would be lost",
             format_duration(&age, waited), step_node_name(operation, move->target));
         move->failed_at = move->target;
     }
@@ -119,8 +114,6 @@ static void step_replicas_look_again(struct operation *operation)
     int64_t waited = client_now() - replicas->since;
     struct timeval wait = { 0, replicas->look_ms * 1000 };
     replicas->look_ms = replicas->look_ms < LOOK_MAX_MS / 2 ? 2 * replicas->look_ms : LOOK_MAX_MS;
-    if (waited >= TELL_MS)
-        step_replicas_record_risk(operation);
     if (waited >= TELL_MS && !replicas->told) {
         replicas->told = true;
         step_log(operation,
@@ -160,7 +153,7 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
         answer->error == NULL && reply_text(answer->reply, &info) &&
         reply_field(info, "master_link_status", &link) && bytes_is(link, "up") &&
         reply_field_number(info, "slave_repl_offset", -1) >= replicas->offset)
-        step_replicas_are_safe(operation);
+        step_replicas_end_query(operation, true);
 }
 
 static void step_replicas_ask_one(
@@ -192,86 +185,94 @@ static bool step_replicas_may_be_elected(const struct operation *operation)
            takeover_find_candidate(operation->options.model, target) != MODEL_NOBODY;
 }
 
-/* Whether the keys are safe on the replica that the target lists with this address. Tools have no
- * port. An unknown address may be that of a server outside the cluster; but behind NAT, it may also
- * be that of a member which isn't known to be disconnected. */
-static bool step_replicas_counts(const struct operation *operation, const struct address *listed)
+/* A replica in the target's INFO. */
+struct listed_replica {
+    struct address address; /* port 0: it is a tool, or there is none */
+    int64_t offset;         /* that it has acknowledged; -1: it isn't online */
+};
+
+/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0" */
+static struct listed_replica step_replicas_parse(struct bytes info, unsigned number)
+{
+    struct listed_replica listed = { 0 };
+    struct bytes value = { "", 0 };
+    unsigned port = 0;
+    long long offset = -1;
+    char text[200];
+    snprintf(text, sizeof text, "slave%u", number);
+    reply_field(info, text, &value);
+    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
+    sscanf(text, "ip=%45[^,],port=%u,state=online,offset=%lld", listed.address.ip, &port, &offset);
+    listed.address.port = (uint16_t)port;
+    listed.offset = offset;
+    return listed;
+}
+
+/* Whether it could be elected, if only after it wakes up. An unknown address may be that of a
+ * server outside the cluster; but behind NAT, it may also be that of a member which isn't known to
+ * be disconnected. */
+static bool step_replicas_may_stand(const struct operation *operation, const struct address *listed)
 {
     const struct model *model = operation->options.model;
     const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    bool may_be_candidate = false;
-    if (listed->port == 0 || !step_replicas_may_be_elected(operation))
-        return listed->port != 0;
-    for (size_t i = 0; i < model->node_count; i++) {
+    bool any = false;
+    for (size_t i = 0; i < model->node_count && listed->port != 0; i++) {
         const struct model_node *node = model->nodes[i];
         if (!node->replica || !node_id_equal(&node->primary, target))
             continue;
-        bool stands = takeover_will_stand(model, node);
+        bool stands =
+            model_node_is_lost(node) ? !node->no_failover : takeover_will_stand(model, node);
         if (address_equal(&node->address, listed))
             return stands;
-        may_be_candidate |= stands && (!finding_has_figures(node) || node->figures.link_up);
+        any |= stands && (node->contact != MODEL_PORT_CLOSED &&
+                             (!finding_has_figures(node) || node->figures.link_up));
     }
-    return may_be_candidate;
+    return any;
 }
 
-enum listed_replica { LISTED_IGNORED, LISTED_ASKED, LISTED_HAS_ALL };
-
-/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". This offset is used only if slotctl
- * can't connect to the replica or is refused by it: a replica that hangs may have all keys, but
- * hears of no slots. */
-static enum listed_replica step_replicas_read_one(
-    struct operation *operation, unsigned number, struct bytes value)
-{
-    struct move_replicas *replicas = &operation->move->replicas;
-    struct address address = { 0 };
-    unsigned port;
-    long long offset = -1;
-    char text[200];
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
-    if (sscanf(text, "ip=%45[^,],port=%u,state=online,offset=%lld", address.ip, &port, &offset) < 2)
-        return LISTED_ASKED;
-    address.port = (uint16_t)port;
-    if (!step_replicas_counts(operation, &address))
-        return LISTED_IGNORED;
-    step_replicas_ask_one(operation, number, &address);
-    return replicas->nodes[number].unreachable && offset >= replicas->offset ? LISTED_HAS_ALL
-                                                                             : LISTED_ASKED;
-}
-
-/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. */
+/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. The
+ * listed offset is used only if slotctl can't connect to the replica or is refused by it: a replica
+ * that hangs may have all keys, but hears of no slots. */
 static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
 {
-    bool waits = step_replicas_may_be_elected(operation);
-    struct bytes value;
-    char field[16];
+    const struct move_replicas *replicas = &operation->move->replicas;
+    struct listed_replica listed[PLAN_REPLICAS_MAX];
+    bool must_stand = step_replicas_may_be_elected(operation), any = false;
     for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
-        snprintf(field, sizeof field, "slave%u", i);
-        enum listed_replica listed = reply_field(info, field, &value)
-                                         ? step_replicas_read_one(operation, i, value)
-                                         : LISTED_IGNORED;
-        if (listed == LISTED_HAS_ALL)
-            return false;
-        waits |= listed == LISTED_ASKED;
+        listed[i] = step_replicas_parse(info, i);
+        must_stand |= step_replicas_may_stand(operation, &listed[i].address);
     }
-    return waits;
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
+        if (listed[i].address.port == 0 ||
+            (must_stand && !step_replicas_may_stand(operation, &listed[i].address)))
+            continue;
+        step_replicas_ask_one(operation, i, &listed[i].address);
+        if (replicas->nodes[i].unreachable && listed[i].offset >= replicas->offset)
+            return false;
+        any = true;
+    }
+    return must_stand || any;
 }
 
-static void step_replicas_read_offset(struct move_replicas *replicas, struct bytes info)
+/* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
+static void step_replicas_read_offset(struct operation *operation, struct bytes info)
 {
+    struct move_replicas *replicas = &operation->move->replicas;
     int64_t offset = reply_field_number(info, "master_repl_offset", 0);
-    struct bytes replid = { "", 0 };
+    struct bytes replid;
+    char text[NODE_ID_LEN + 1];
     if (replicas->offset < 0)
         replicas->offset = offset;
-    if (replicas->last.arrived == replicas->asking)
+    if (replicas->asking <= replicas->recorded || !step_replicas_are_planned(operation) ||
+        !reply_field(info, "master_replid", &replid))
         return;
-    reply_field(info, "master_replid", &replid);
-    replicas->last.arrived = replicas->asking;
-    replicas->last.offset = offset;
-    snprintf(replicas->last.replid, sizeof replicas->last.replid, "%.*s",
-        BYTES_SHOWN(replid, NODE_ID_LEN));
+    replicas->recorded = replicas->asking;
+    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(replid, NODE_ID_LEN));
+    operation_file_needs_offset(step_file(operation->whole), text, offset);
 }
 
-/* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. */
+/* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. If
+ * there are none, step_move_replicas_finish fails the step. */
 static void step_replicas_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -280,23 +281,16 @@ static void step_replicas_on_target(
     bool is_primary = error == NULL && reply_text(reply, &info) &&
                       !reply_field(info, "master_link_status", &value);
     if (is_primary && replicas->asked != 0)
-        step_replicas_read_offset(replicas, info);
+        step_replicas_read_offset(operation, info);
     replicas->asking = 0;
     if (replicas->asked == 0) { /* a replica was faster */
         step_replicas_ask_if(operation, ENOUGH);
         step_replicas_go_on(operation);
-        return;
-    }
-    if (!is_primary && step_replicas_record_risk(operation))
-        step_log(operation,
-            "warning: %s no longer answers as a primary, and no replica has confirmed the keys "
-            "just "
-            "moved. If it has failed, they may be lost: copy its files before you start it again",
-            step_node_name(operation, node));
-    if (is_primary && step_replicas_ask_listed(operation, info))
+    } else if (is_primary && step_replicas_ask_listed(operation, info)) {
         step_replicas_look_again(operation);
-    else
-        step_replicas_are_safe(operation);
+    } else {
+        step_replicas_end_query(operation, is_primary || reply_is_error(reply));
+    }
 }
 
 static void step_replicas_ask(struct operation *operation)
@@ -319,7 +313,7 @@ void step_move_replicas_begin(struct operation *operation)
     struct move_replicas *replicas = &operation->move->replicas;
     replicas->timer =
         evtimer_new(client_base(operation->client), step_replicas_on_timer, operation);
-    replicas->arrived = 1; /* what the target has already */
+    replicas->arrived = replicas->recorded = 1; /* what the target has already */
     replicas->offset = -1;
     step_replicas_ask(operation);
 }
@@ -334,6 +328,27 @@ bool step_move_replicas_have_all(struct operation *operation)
 {
     step_replicas_ask_if(operation, 0);
     return operation->move->replicas.asking == 0 && step_replicas_have(operation->move, 0);
+}
+
+void step_move_replicas_finish(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    const struct move_replicas *replicas = &move->replicas;
+    const char *target = step_node_name(operation, move->target);
+    bool has_lost_target = replicas->confirmed < replicas->safe;
+    if (replicas->arrived <= 1 || !step_replicas_are_planned(operation) ||
+        !(has_lost_target || replicas->gave_up))
+        return;
+    step_log(operation,
+        "warning: no replica of %s has confirmed the keys that were moved last. If that node has "
+        "failed or been replaced, they may be lost: copy its files before you start it again",
+        target);
+    if (step_move_is_ending(operation))
+        return;
+    text_print(move->failure, sizeof move->failure,
+        "%s stopped answering as a primary before a replica had confirmed all moved keys", target);
+    move->failed_at = move->target;
+    move->failing = true;
 }
 
 /* --- replicas that don't know of the import, see open_slots.h --- */

@@ -125,19 +125,22 @@ Test(console_takeover, an_atomic_move_names_the_replica_that_it_waits_for, CASE_
     expect_move_to_wait_for_replica(0, "atomic", "can't change owner until replica");
 }
 
-Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, VARIANT_TEST)
+/* The replica of the target loses its connection during the move of these slots. */
+static void expect_loss_to_be_reported(const char *slots)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
     const char *output = scratch_printf("%s/reshard", scratch_folder());
     int port = cluster_first_port(cluster);
     cluster_fill(cluster, "k", 10000);
+    for (int i = 0; i < 300; i++)
+        node_expect(cluster->nodes[0], "OK", "SET {06S}%d v", i); /* slot 0 */
     slotctl_wait_clean(cluster);
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     int64_t keys = node_integer(target, "DBSIZE");
     pid_t pid = slotctl_start(output,
-        scratch_printf("-p %d --yes reshard --to %d --range 0-1999 --move-method keys --rate 100",
-            port, node_port(target)));
+        scratch_printf("-p %d --yes reshard --to %d --range %s --move-method keys --rate 100", port,
+            node_port(target), slots));
     wait_until(30000, node_integer(target, "DBSIZE") > keys);
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     wait_until(30000, has_text(output, "until a replica of"));
@@ -148,6 +151,16 @@ Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, VARIANT_TE
     cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("moved keys may be lost"), "%s", slotctl_output);
+}
+
+Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, LONG_TEST)
+{
+    expect_loss_to_be_reported("0-1999");
+}
+
+Test(console_takeover, the_last_keys_of_a_move_are_reported_as_lost, VARIANT_TEST)
+{
+    expect_loss_to_be_reported("0");
 }
 
 /* Makes the replica believe that `source` still has the slot, with a newer epoch than that of its
