@@ -14,13 +14,6 @@ enum {
     FEW_OF = 20,      /* or one key in this many, if that is more */
 };
 
-/* What tells keys that have moved from keys that are lost. */
-struct surroundings {
-    unsigned slots;      /* of the shard */
-    bool has_open_slots; /* the cluster */
-    int64_t other_keys;  /* of all other shards */
-};
-
 /* Indexed by shard number, which is never reused. */
 struct model_shard_keys {
     char run_id[41];             /* of the primary's process; empty: not known yet */
@@ -29,15 +22,18 @@ struct model_shard_keys {
     int64_t seen_at;             /* client_now() */
     int64_t expiring_hashes;
     double expiry_rate; /* keys per ms, since its start */
-    /* At the primary's last poll, and at the one before: other nodes are polled at other times. */
-    struct surroundings polls[2];
+    /* Its slots at the primary's last poll, and at the one before: the keys are counted earlier. */
+    struct polled_slots {
+        unsigned count;
+        bool are_open;
+    } slots[2];
     struct node_id incomplete; /* a replica that has been seen to miss keys of this process */
     int64_t missed;            /* how many it was missing at the last poll */
     /* The last new process that had less data, and the loss as it first appeared: clients may add
      * other keys later. */
     char lacking_run_id[41];
     struct model_event loss;
-    int64_t missing, few;  /* keys, and how many are no loss; 0 keys: `loss` has its text already */
+    int64_t missing;       /* keys; 0: `loss` has its text already */
     int64_t missing_since; /* client_now() when the first such process was seen; 0: none was */
 };
 
@@ -137,53 +133,37 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
         return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, &had->loss);
     had->loss = lost_keys_event(wall, certain);
     had->missing = seen->keys - kept;
-    had->few = few;
     return true;
 }
 
-/* How many keys may have moved to other shards since the previous process reported its own. */
-static int64_t lost_keys_count_moved(
-    const struct model_shard_keys *had, const struct surroundings *now)
-{
-    const struct surroundings *then = &had->polls[1];
-    bool may_have_moved = now->slots < then->slots || now->has_open_slots || then->has_open_slots;
-    return may_have_moved && now->other_keys > then->other_keys ? now->other_keys - then->other_keys
-                                                                : 0;
-}
-
+/* Only now is it known whether slots left the shard just before the previous process ended. They
+ * may have had any share of the keys, but a few slots seldom have all. */
 static void lost_keys_log(struct model *model, const struct model_shard *shard,
-    struct model_shard_keys *had, int64_t moved)
+    struct model_shard_keys *had, struct polled_slots now)
 {
+    struct model_event *loss = &had->loss;
+    struct polled_slots then = had->slots[1];
     struct format lost, all;
-    if (had->missing > 0 && had->missing - moved <= had->few)
-        return;
+    const char *doubt =
+        loss->severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
+    if (had->missing > 0 && (now.count < then.count || now.are_open || then.are_open)) {
+        doubt = ", unless they had just moved to other shards";
+        if (had->missing < had->seen.keys || 2 * now.count < then.count)
+            loss->severity = MODEL_NEUTRAL;
+    }
     if (had->missing > 0)
-        text_print(had->loss.text, sizeof had->loss.text, "shard %s has lost %s%s of %s%s: %s %s",
-            shard->letter, moved > 0 ? "about " : "", format_count(&lost, had->missing - moved),
-            format_keys(&all, had->seen.keys),
-            had->loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted",
-            finding_node_name(model, shard->primary).text,
+        text_print(loss->text, sizeof loss->text, "shard %s has lost %s of %s%s: %s %s",
+            shard->letter, format_count(&lost, had->missing), format_keys(&all, had->seen.keys),
+            doubt, finding_node_name(model, shard->primary).text,
             node_id_equal(&had->primary, &model->nodes[shard->primary]->id)
                 ? "was restarted without them"
                 : "took over without them");
-    model_log_copy(&model->log, &had->loss);
-}
-
-/* The keys of all primaries, as last reported. */
-static int64_t lost_keys_count_all(const struct model *model)
-{
-    int64_t keys = 0;
-    for (size_t i = 0; i < model->shard_count; i++)
-        if (model->shards[i].primary != MODEL_NOBODY)
-            keys += (int64_t)fmax(
-                (double)recovery_last_known(model->nodes[model->shards[i].primary]).keys, 0);
-    return keys;
+    model_log_copy(&model->log, loss);
 }
 
 void lost_keys_find(struct model *model, int64_t now, int64_t wall)
 {
     bool slept = model->merged_at != 0 && now - model->merged_at > SLEPT_MS;
-    int64_t all_keys = lost_keys_count_all(model);
     for (size_t i = 0; i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
         const struct model_node *primary =
@@ -192,8 +172,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             primary->figures.loading || primary->figures.replica || primary->run_id[0] == '\0')
             continue;
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
-        struct surroundings around = { shard->slot_count, model->open > 0,
-            all_keys - primary->figures.keys };
+        struct polled_slots slots = { shard->slot_count, primary->view.move_count > 0 };
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (!same && !slept && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
@@ -203,12 +182,12 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             if (now - had->missing_since < SETTLE_MS)
                 continue;
             had->loss.wall = wall;
-            lost_keys_log(model, shard, had, lost_keys_count_moved(had, &around));
+            lost_keys_log(model, shard, had, slots);
         }
         bool is_new_poll = had->seen_at != primary->figures_at;
-        struct surroundings last = is_new_poll ? around : had->polls[0];
-        struct surroundings before =
-            !same || had->run_id[0] == '\0' ? around : had->polls[!is_new_poll];
+        struct polled_slots last = is_new_poll ? slots : had->slots[0];
+        struct polled_slots before =
+            !same || had->run_id[0] == '\0' ? slots : had->slots[!is_new_poll];
         struct node_id incomplete = same ? had->incomplete : (struct node_id){ "" };
         int64_t missed = 0;
         for (unsigned m = 0; m < shard->member_count; m++) {
@@ -227,7 +206,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             .expiring_hashes = figures->expiring_hashes,
             .expiry_rate =
                 figures->uptime > 0 ? (double)figures->expired / (double)figures->uptime / 1000 : 0,
-            .polls = { last, before } };
+            .slots = { last, before } };
         memcpy(had->run_id, primary->run_id, sizeof had->run_id);
     }
 }

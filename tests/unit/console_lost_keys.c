@@ -62,30 +62,36 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
 }
 
 /* The shard has 5461 slots and keys. Then it has a new process with `keys`. The model learns only
- * later that it has these slots now, and that `moved` keys are in another shard. */
-static bool is_reported_after_move(unsigned slots, int moved, int keys)
+ * later that it has these slots now. */
+static const struct finding *restart_after_move(unsigned slots, int keys)
 {
     teardown();
     setup();
     fake_cluster_say(model, 7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
-    fake_cluster_say(model, 7002, "db0:keys=5461,expires=0\r\n");
     merge_at(40000);
     fake_cluster_say(model, 7001, scratch_printf("run_id:b\r\ndb0:keys=%d,expires=0\r\n", keys));
     merge_at(41000);
     model->shards[model->nodes[fake_cluster_find(model, 7001)]->shard].slot_count = slots;
-    fake_cluster_say(model, 7002, scratch_printf("db0:keys=%d,expires=0\r\n", ALL + moved));
     merge_at(47000);
-    return fake_cluster_finding(model, "keys-lost") != NULL;
+    return fake_cluster_finding(model, "keys-lost");
 }
 
-Test(console_lost_keys, a_loss_during_a_reshard_is_told_from_the_keys_that_have_moved)
+Test(console_lost_keys, a_loss_during_a_reshard_is_reported)
 {
-    cr_expect(is_reported_after_move(5500, -39, 0));
-    cr_expect(is_reported_after_move(5500, -39, 4000));
-    cr_expect(is_reported_after_move(1000, 4461, 0));
-    cr_expect(is_reported_after_move(5461, 9000, 0), "clients have written to the other shard");
-    cr_expect_not(is_reported_after_move(5460, 4000, 1461), "one slot had most keys");
-    cr_expect_not(is_reported_after_move(0, 0, 0));
+    static const struct {
+        unsigned slots;
+        int keys;
+        bool is_problem;
+    } cases[] = { { 5500, 0, true }, { 5500, 4000, true }, { 5451, 0, true }, { 5460, 1461, false },
+        { 1000, 0, false } };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct finding *finding = restart_after_move(cases[i].slots, cases[i].keys);
+        cr_assert_not_null(finding, "case %zu", i);
+        cr_expect_eq(finding->severity == FINDING_PROBLEM, cases[i].is_problem, "case %zu", i);
+        cr_expect_eq(
+            strstr(finding->text, "just moved") != NULL, cases[i].slots < ALL, "case %zu", i);
+    }
+    cr_expect_null(restart_after_move(0, 0));
 }
 
 Test(console_lost_keys, a_shard_that_is_refilled_at_once_has_lost_its_keys)
