@@ -278,8 +278,8 @@ struct finding_text recovery_advise_lone_node(const struct model *model)
         node->slot_count > 0 && node->slot_count < SLOT_COUNT)
         text_print(text.text, sizeof text.text,
             "if %s was restarted without its nodes.conf, add it to its cluster again: slotctl -h "
-            "OTHER replace OLD-ID %s:%u (slotctl -h OTHER check shows the ID; if that was "
-            "forgotten, use CLUSTER MEET, then fix)",
+            "OTHER replace OLD-ID %s:%u (slotctl -h OTHER check shows the ID). If that ID is gone, "
+            "run SAVE on the node, and restore its RDB file into the cluster",
             finding_node_name(model, 0).text, node->address.ip, node->address.port);
     return text;
 }

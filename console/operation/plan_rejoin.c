@@ -269,15 +269,12 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
     struct format keys, others;
     return error_set(rejoin->error,
         "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
-        "that. First run SAVE on both, and copy their RDB files for slotctl restore FILE "
-        "--missing. To keep the keys of %s, %srepeat this command with --accept-loss. To keep "
-        "those of the replica, run slotctl failover %s --force first",
+        "that. First run SAVE on both, and copy their RDB files for slotctl restore. To keep the "
+        "keys of %s, repeat this command with --accept-loss but without --yes, and confirm it only "
+        "if that node joins as a primary. To keep those of the replica, run slotctl failover %s "
+        "--force first",
         name.text, format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
         format_count(&others, model->nodes[replica]->figures.keys), other.text, name.text,
-        takeover_will_stand(model, model->nodes[replica])
-            ? "temporarily set cluster-replica-no-failover yes on the replica, and if it is still "
-              "one, "
-            : "",
         other.text);
 }
 
@@ -296,9 +293,9 @@ static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct
         return true;
     return error_set(rejoin->error,
         "replica %s may be elected in place of %s at any moment. Run CONFIG SET "
-        "cluster-replica-no-failover yes on it, repeat this command, and undo the setting "
-        "afterwards. If it has been elected by then, omit --accept-loss, which would delete the "
-        "returning node's keys",
+        "cluster-replica-no-failover yes on all replicas of that shard, repeat this command, and "
+        "undo the setting afterwards. If one has been elected by then, omit --accept-loss, which "
+        "would delete the returning node's keys",
         finding_node_name(model, replica).text, finding_node_name(model, rejoin->old).text);
 }
 

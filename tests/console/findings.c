@@ -325,7 +325,7 @@ Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
         add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("slotctl restore FILE --missing"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("First run SAVE on both"), "%s", slotctl_output);
 
     cr_assert_eq(rename(node_path(primary, "dump.rdb"), file), 0);
     node_expect(primary, "OK", "FLUSHALL");
