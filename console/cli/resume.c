@@ -70,7 +70,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(state, "outcome");
     json_object_del(state, "note");
     json_object_del(state, "took_effect");
-    json_object_del(state, "needed_offsets");
+    json_object_del(state, "unconfirmed");
     json_object_del(state, "first_started");
     json_object_update(object, state);
     json_object_update(object, entry->about);
@@ -181,8 +181,9 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             finding_node_name(cli->model, emptied).text, entry->number);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
-    else if (!cli->options.dry_run &&
-             operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
+    else if (!interrupted_check_targets(entry, cli->model, &error) ||
+             (!cli->options.dry_run &&
+                 operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN))
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (code != CLI_DONE) {
         json_decref(lines);
@@ -215,8 +216,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         code = CLI_DONE;
     }
     if (code == CLI_DONE && !cli->may_have_lost_keys && /* no plan was needed */
-        json_object_get(entry->state, "needed_offsets") != NULL &&
-        interrupted_find_lost_arrivals(cli->model, &error)) {
+        interrupted_may_have_lost_keys(entry, cli->model, &error)) {
         cli_print(cli, "%s\n", error.text);
         cli->may_have_lost_keys = !cli->options.dry_run;
     }

@@ -52,36 +52,84 @@ void interrupted_forget_undone(struct model *model)
     operation_file_free_all(&entries);
 }
 
-/* How far the primary that continues this replication history has it; -1: none is known to. */
-static int64_t interrupted_find_offset(const struct model *model, const char *replid, int *primary)
+/* What has become of moved keys that no replica had confirmed, from the best to the worst. */
+enum arrival { ARRIVAL_SAFE, ARRIVAL_UNKNOWN, ARRIVAL_LOST, ARRIVAL_PENDING };
+
+/* Sets *node to the target or its successor, if the cluster has either. */
+static enum arrival interrupted_trace(
+    const struct model *model, const char *target, const json_t *position, int *node)
 {
-    int64_t best = -1;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_figures *figures = &model->nodes[i]->figures;
-        int64_t offset = strcmp(figures->replid, replid) == 0    ? figures->offset
-                         : strcmp(figures->replid2, replid) == 0 ? figures->second_offset - 1
-                                                                 : -1;
-        if (offset > best && !model->nodes[i]->replica && model->nodes[i]->slot_count > 0 &&
-            finding_has_figures(model->nodes[i])) {
-            best = offset;
-            *primary = i;
+    const char *replid = json_string_value(json_object_get(position, "replid"));
+    int64_t needed = json_integer_value(json_object_get(position, "offset"));
+    struct node_id id;
+    *node = node_id_parse(bytes_of(target), &id) ? model_find_id(model, &id) : MODEL_NOBODY;
+    for (int i = 0; replid != NULL && i < (int)model->node_count; i++) {
+        const struct model_node *primary = model->nodes[i];
+        if (primary->replica || !finding_has_figures(primary) ||
+            (i != *node && primary->slot_count == 0))
+            continue;
+        if (strcmp(primary->figures.replid, replid) == 0)
+            return ARRIVAL_SAFE;
+        if (strcmp(primary->figures.replid2, replid) == 0) {
+            *node = i;
+            return primary->figures.second_offset > needed ? ARRIVAL_SAFE : ARRIVAL_LOST;
         }
     }
-    return best;
+    const struct model_node *own = *node != MODEL_NOBODY ? model->nodes[*node] : NULL;
+    if (own == NULL || own->replica)
+        return ARRIVAL_UNKNOWN;
+    if (!finding_has_figures(own))
+        return own->slot_count > 0 ? ARRIVAL_PENDING : ARRIVAL_UNKNOWN;
+    return model_node_saving(own) == MODEL_SAVES_AOF ? ARRIVAL_SAFE : ARRIVAL_UNKNOWN;
 }
 
-/* Whether primaries are known to have all keys that the operation has moved. */
-static bool interrupted_has_arrived(const struct operation_entry *entry, const struct model *model)
+/* The worst for all targets of the operation. */
+static enum arrival interrupted_trace_all(
+    const struct operation_entry *entry, const struct model *model, int *node)
 {
-    const char *replid;
-    json_t *needed;
-    int primary;
-    json_object_foreach(json_object_get(entry->state, "needed_offsets"), replid, needed)
+    enum arrival worst = ARRIVAL_SAFE;
+    const char *target;
+    json_t *position;
+    json_object_foreach(json_object_get(entry->state, "unconfirmed"), target, position)
     {
-        if (interrupted_find_offset(model, replid, &primary) < json_integer_value(needed))
-            return false;
+        int found;
+        enum arrival arrival = interrupted_trace(model, target, position, &found);
+        if (arrival > worst) {
+            worst = arrival;
+            *node = found;
+        }
     }
-    return true;
+    return worst;
+}
+
+bool interrupted_may_have_lost_keys(
+    const struct operation_entry *entry, const struct model *model, struct error *warning)
+{
+    int node;
+    enum arrival arrival = interrupted_trace_all(entry, model, &node);
+    if (arrival == ARRIVAL_LOST)
+        error_set(warning,
+            "warning: %s lacks the last writes that its shard received during operation %u (see "
+            "slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
+            "primary before you start it",
+            finding_node_name(model, node).text, entry->number);
+    else if (arrival == ARRIVAL_UNKNOWN)
+        error_set(warning,
+            "warning: the keys that operation %u moved last (see slotctl resume) may be lost: no "
+            "replica had confirmed them, and their target has been restarted or replaced since",
+            entry->number);
+    return arrival == ARRIVAL_LOST || arrival == ARRIVAL_UNKNOWN;
+}
+
+bool interrupted_check_targets(
+    const struct operation_entry *entry, const struct model *model, struct error *error)
+{
+    int node;
+    return interrupted_trace_all(entry, model, &node) != ARRIVAL_PENDING ||
+           error_set(error,
+               "%s doesn't answer, and may have the only copy of the keys that were moved last. "
+               "Recover its shard as slotctl check advises, and then resume",
+               finding_node_name(model, node).text);
 }
 
 void interrupted_read(const struct model *model, struct operation_entries *entries)
@@ -93,7 +141,7 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
         struct error error;
         bool is_of = operation_about_is_of(entry.about, model);
         bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model) &&
-                       interrupted_has_arrived(&entry, model);
+                       interrupted_trace_all(&entry, model, &(int){ 0 }) == ARRIVAL_SAFE;
         if (is_over)
             operation_file_remove(entry.number, &error);
         if (is_of && !is_over && !interrupted_is_undone(&entry, model)) {
@@ -150,33 +198,16 @@ int interrupted_find_restarted(const struct model *model)
     return found;
 }
 
-bool interrupted_find_lost_arrivals(const struct model *model, struct error *warning)
+bool interrupted_find_lost_keys(const struct model *model, struct error *warning)
 {
     struct operation_entries entries;
-    int found = MODEL_NOBODY;
+    bool found = false;
     operation_file_read_all(&entries);
-    for (size_t i = 0; i < entries.count; i++) {
-        const char *replid;
-        json_t *needed;
-        json_object_foreach(
-            json_object_get(entries.items[i].state, "needed_offsets"), replid, needed)
-        {
-            int node;
-            int64_t offset = interrupted_find_offset(model, replid, &node);
-            found = offset >= 0 && offset < json_integer_value(needed) &&
-                            strcmp(model->nodes[node]->figures.replid, replid) != 0
-                        ? node
-                        : found;
-        }
-    }
+    for (size_t i = 0; i < entries.count && !found; i++)
+        found = operation_about_is_of(entries.items[i].about, model) &&
+                interrupted_may_have_lost_keys(&entries.items[i], model, warning);
     operation_file_free_all(&entries);
-    if (found != MODEL_NOBODY)
-        error_set(warning,
-            "warning: %s lacks the last writes that its shard received during an unfinished move "
-            "(see slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
-            "primary before you start it",
-            finding_node_name(model, found).text);
-    return found != MODEL_NOBODY;
+    return found;
 }
 
 bool interrupted_was_killed(const struct operation_entry *entry)

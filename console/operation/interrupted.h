@@ -19,9 +19,15 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 /* A primary that has restarted since an unfinished operation began to move slots from or to it, and
  * had no append-only file then; or MODEL_NOBODY. */
 int interrupted_find_restarted(const struct model *model);
-/* Whether a primary has replaced the target of an unfinished move without all of its writes. If so,
- * sets the warning. */
-bool interrupted_find_lost_arrivals(const struct model *model, struct error *warning);
+/* Whether keys that the operation has moved may have been lost with their target, before a replica
+ * had them. If so, sets the warning. */
+bool interrupted_may_have_lost_keys(
+    const struct operation_entry *entry, const struct model *model, struct error *warning);
+/* The same for any unfinished operation of the cluster. */
+bool interrupted_find_lost_keys(const struct model *model, struct error *warning);
+/* False if that can't be told yet, because such a target is down and hasn't been replaced. */
+bool interrupted_check_targets(
+    const struct operation_entry *entry, const struct model *model, struct error *error);
 /* From now on, interrupted reshards and rebalances continue with the node that replaces another. */
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 

@@ -249,7 +249,7 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "needed_offsets",
+    static const char *const inherited[] = { "note", "took_effect", "unconfirmed",
         "first_started" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
@@ -442,20 +442,22 @@ const json_t *operation_file_get_note(const struct operation_file *file)
     return json_object_get(file->state, "note");
 }
 
-void operation_file_needs_offset(struct operation_file *file, const char *replid, int64_t offset)
+void operation_file_set_unconfirmed(
+    struct operation_file *file, const struct node_id *target, json_t *position)
 {
-    enum { OFFSETS_MAX = 8 }; /* the state has little room */
-    if (file == NULL)
+    enum { TARGETS_MAX = 8 }; /* the state has little room */
+    if (file == NULL) {
+        json_decref(position);
         return;
-    if (json_object_get(file->state, "needed_offsets") == NULL)
-        json_object_set_new(file->state, "needed_offsets", json_object());
-    json_t *offsets = json_object_get(file->state, "needed_offsets");
-    if (json_integer_value(json_object_get(offsets, replid)) == offset)
-        return;
-    json_object_del(offsets, replid);
-    if (json_object_size(offsets) == OFFSETS_MAX) /* the oldest */
-        json_object_del(offsets, json_object_iter_key(json_object_iter(offsets)));
-    json_object_set_new(offsets, replid, json_integer(offset));
+    }
+    if (json_object_get(file->state, "unconfirmed") == NULL)
+        json_object_set_new(file->state, "unconfirmed", json_object());
+    json_t *targets = json_object_get(file->state, "unconfirmed");
+    json_object_del(targets, target->text);
+    if (position != NULL && json_object_size(targets) == TARGETS_MAX) /* the oldest */
+        json_object_del(targets, json_object_iter_key(json_object_iter(targets)));
+    if (position != NULL)
+        json_object_set_new(targets, target->text, position);
     operation_file_write_state(file);
 }
 

@@ -48,9 +48,11 @@ const json_t *operation_file_get_note(const struct operation_file *file);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);
-/* Immediately saves that moved keys are lost if this replication history ends before the offset.
- * `file` may be NULL. */
-void operation_file_needs_offset(struct operation_file *file, const char *replid, int64_t offset);
+/* Immediately saves the {"replid", "offset"} that a replica of the target needs to have all keys
+ * that were moved there, and takes ownership of it. NULL: a replica has them. `file` may be
+ * NULL. */
+void operation_file_set_unconfirmed(
+    struct operation_file *file, const struct node_id *target, json_t *position);
 /* Immediately replaces a node's ID wherever the file names it. `file` may be NULL. */
 void operation_file_change_id(
     struct operation_file *file, const struct node_id *old, const struct node_id *id);
@@ -69,8 +71,8 @@ struct operation_entry {
     bool running;
     json_t *about; /* owned */
     /* {"outcome", "text", "pid", "host", "started", "changed": milliseconds since 1970,
-     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect", "needed_offsets" (by
-     * replication ID) and "first_started", which a resumed operation keeps}; owned */
+     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect", "unconfirmed" (by
+     * target) and "first_started", which a resumed operation keeps}; owned */
     json_t *state;
 };
 

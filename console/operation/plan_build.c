@@ -688,7 +688,7 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
 {
     struct error warning;
     int restarted = interrupted_find_restarted(model);
-    bool lacks_arrivals = interrupted_find_lost_arrivals(model, &warning);
+    bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
     plan->may_have_lost_keys |= restarted != MODEL_NOBODY || lacks_arrivals;
     if (restarted != MODEL_NOBODY)
         plan_note(plan,

@@ -254,21 +254,26 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
     return must_stand || any;
 }
 
+static void step_replicas_record(struct operation *operation, json_t *position)
+{
+    operation_file_set_unconfirmed(
+        step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, position);
+}
+
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
 static void step_replicas_read_offset(struct operation *operation, struct bytes info)
 {
     struct move_replicas *replicas = &operation->move->replicas;
     int64_t offset = reply_field_number(info, "master_repl_offset", 0);
     struct bytes replid;
-    char text[NODE_ID_LEN + 1];
     if (replicas->offset < 0)
         replicas->offset = offset;
     if (replicas->asking <= replicas->recorded || !step_replicas_are_planned(operation) ||
-        !reply_field(info, "master_replid", &replid))
+        !reply_field(info, "master_replid", &replid) || replid.len != NODE_ID_LEN)
         return;
     replicas->recorded = replicas->asking;
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(replid, NODE_ID_LEN));
-    operation_file_needs_offset(step_file(operation->whole), text, offset);
+    step_replicas_record(operation, json_pack("{s:s%,s:I}", "replid", replid.data,
+                                        (size_t)NODE_ID_LEN, "offset", (json_int_t)offset));
 }
 
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. If
@@ -286,7 +291,8 @@ static void step_replicas_on_target(
     if (replicas->asked == 0) { /* a replica was faster */
         step_replicas_ask_if(operation, ENOUGH);
         step_replicas_go_on(operation);
-    } else if (is_primary && step_replicas_ask_listed(operation, info)) {
+    } else if (is_primary ? step_replicas_ask_listed(operation, info)
+                          : reply_error_is(reply, "BUSY")) {
         step_replicas_look_again(operation);
     } else {
         step_replicas_end_query(operation, is_primary || reply_is_error(reply));
@@ -336,9 +342,14 @@ void step_move_replicas_finish(struct operation *operation)
     const struct move_replicas *replicas = &move->replicas;
     const char *target = step_node_name(operation, move->target);
     bool has_lost_target = replicas->confirmed < replicas->safe;
-    if (replicas->arrived <= 1 || !step_replicas_are_planned(operation) ||
-        !(has_lost_target || replicas->gave_up))
+    bool is_lagging = replicas->asked != 0 && client_now() - replicas->since >= TELL_MS;
+    if (replicas->arrived <= 1 || !step_replicas_are_planned(operation))
         return;
+    if (!has_lost_target && !is_lagging) {
+        if (!move->failing) /* otherwise the target may be the cause */
+            step_replicas_record(operation, NULL);
+        return;
+    }
     step_log(operation,
         "warning: no replica of %s has confirmed the keys that were moved last. If that node has "
         "failed or been replaced, they may be lost: copy its files before you start it again",

@@ -144,9 +144,13 @@ static void expect_loss_to_be_reported(const char *slots)
     wait_until(30000, node_integer(target, "DBSIZE") > keys);
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     wait_until(30000, has_text(output, "until a replica of"));
+    node_pause(replica); /* so that it isn't elected yet */
     node_kill(target);
-    wait_until(30000, node_has_role(replica, "master"));
     wait_until(90000, slotctl_has_ended(pid));
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may have the only copy"), "%s", slotctl_output);
+    node_resume(replica);
+    wait_until(30000, node_has_role(replica, "master"));
     cr_expect(has_text(output, "they may be lost"), "%s", file_read(output, NULL));
     cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
