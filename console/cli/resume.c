@@ -166,8 +166,9 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
     struct operation_file *file = NULL;
-    struct error error;
+    struct error error, warning;
     char name[64];
+    bool may_have_lost_keys = interrupted_may_have_lost_keys(entry, cli->model, &warning);
     int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model);
     if (json_array_size(lines) == 0)
         code =
@@ -215,9 +216,9 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         cli->error[0] = '\0';
         code = CLI_DONE;
     }
-    if (code == CLI_DONE && !cli->may_have_lost_keys && /* no plan was needed */
-        interrupted_may_have_lost_keys(entry, cli->model, &error)) {
-        cli_print(cli, "%s\n", error.text);
+    if (code == CLI_DONE && may_have_lost_keys &&
+        !cli->may_have_lost_keys) { /* no plan has said so */
+        cli_print(cli, "%s\n", warning.text);
         cli->may_have_lost_keys = !cli->options.dry_run;
     }
     file = cli->file; /* NULL if the command has replaced it */

@@ -75,12 +75,8 @@ static enum arrival interrupted_trace(
             return primary->figures.second_offset > needed ? ARRIVAL_SAFE : ARRIVAL_LOST;
         }
     }
-    const struct model_node *own = *node != MODEL_NOBODY ? model->nodes[*node] : NULL;
-    if (own == NULL || own->replica)
-        return ARRIVAL_UNKNOWN;
-    if (!finding_has_figures(own))
-        return own->slot_count > 0 ? ARRIVAL_PENDING : ARRIVAL_UNKNOWN;
-    return model_node_saving(own) == MODEL_SAVES_AOF ? ARRIVAL_SAFE : ARRIVAL_UNKNOWN;
+    bool is_down = *node != MODEL_NOBODY && !finding_has_figures(model->nodes[*node]);
+    return is_down && model->nodes[*node]->slot_count > 0 ? ARRIVAL_PENDING : ARRIVAL_UNKNOWN;
 }
 
 /* The worst for all targets of the operation. */
@@ -204,7 +200,7 @@ bool interrupted_find_lost_keys(const struct model *model, struct error *warning
     bool found = false;
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count && !found; i++)
-        found = operation_about_is_of(entries.items[i].about, model) &&
+        found = interrupted_trace_all(&entries.items[i], model, &(int){ 0 }) == ARRIVAL_LOST &&
                 interrupted_may_have_lost_keys(&entries.items[i], model, warning);
     operation_file_free_all(&entries);
     return found;

@@ -26,8 +26,7 @@
 
 enum {
     AHEAD = 8,
-    ENOUGH = AHEAD / 2, /* this many are worth a query */
-    LOOK_MS = 1,        /* until the next query; doubles each time */
+    LOOK_MS = 1, /* until the next query; doubles each time */
     LOOK_MAX_MS = 100,
     TELL_MS = 1000,  /* when the user is told of the wait */
     VIEW_MS = 2000,  /* after this long, the target may no longer be importing a slot */
@@ -47,11 +46,17 @@ static bool step_replicas_are_planned(const struct operation *operation)
     return node_id_is_set(&operation->plan.nodes[operation->move->target].replicas[0]);
 }
 
-/* Starts a query if more than `all_but` arrivals may not be at any replica. */
-static void step_replicas_ask_if(struct operation *operation, unsigned all_but)
+/* Starts a query if none is running, and some arrivals may not be at any replica. */
+static void step_replicas_ask_if_needed(struct operation *operation)
 {
-    if (operation->move->replicas.asked == 0 && !step_replicas_have(operation->move, all_but))
+    if (operation->move->replicas.asked == 0 && !step_replicas_have(operation->move, 0))
         step_replicas_ask(operation);
+}
+
+static void step_replicas_record(struct operation *operation, json_t *position)
+{
+    operation_file_set_unconfirmed(
+        step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, position);
 }
 
 void step_move_replicas_free(struct move_replicas *replicas)
@@ -84,10 +89,12 @@ static void step_replicas_end_query(struct operation *operation, bool is_safe)
     event_del(replicas->timer);
     if (is_safe)
         replicas->confirmed = replicas->asked;
+    if (replicas->confirmed == replicas->arrived && replicas->recorded > 1)
+        step_replicas_record(operation, NULL);
     replicas->safe = replicas->asked;
     replicas->asked = 0;
     replicas->offset = -1;
-    step_replicas_ask_if(operation, ENOUGH);
+    step_replicas_ask_if_needed(operation);
     step_replicas_go_on(operation);
 }
 
@@ -254,12 +261,6 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
     return must_stand || any;
 }
 
-static void step_replicas_record(struct operation *operation, json_t *position)
-{
-    operation_file_set_unconfirmed(
-        step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, position);
-}
-
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
 static void step_replicas_read_offset(struct operation *operation, struct bytes info)
 {
@@ -289,7 +290,7 @@ static void step_replicas_on_target(
         step_replicas_read_offset(operation, info);
     replicas->asking = 0;
     if (replicas->asked == 0) { /* a replica was faster */
-        step_replicas_ask_if(operation, ENOUGH);
+        step_replicas_ask_if_needed(operation);
         step_replicas_go_on(operation);
     } else if (is_primary ? step_replicas_ask_listed(operation, info)
                           : reply_error_is(reply, "BUSY")) {
@@ -327,12 +328,12 @@ void step_move_replicas_begin(struct operation *operation)
 void step_move_replicas_note(struct operation *operation)
 {
     operation->move->replicas.arrived++;
-    step_replicas_ask_if(operation, ENOUGH);
+    step_replicas_ask_if_needed(operation);
 }
 
 bool step_move_replicas_have_all(struct operation *operation)
 {
-    step_replicas_ask_if(operation, 0);
+    step_replicas_ask_if_needed(operation);
     return operation->move->replicas.asking == 0 && step_replicas_have(operation->move, 0);
 }
 
@@ -341,12 +342,14 @@ void step_move_replicas_finish(struct operation *operation)
     struct step_move *move = operation->move;
     const struct move_replicas *replicas = &move->replicas;
     const char *target = step_node_name(operation, move->target);
-    bool has_lost_target = replicas->confirmed < replicas->safe;
+    bool has_lost_target =
+        replicas->confirmed < replicas->safe || (move->failing && move->failed_at == move->target &&
+                                                    replicas->confirmed < replicas->arrived);
     bool is_lagging = replicas->asked != 0 && client_now() - replicas->since >= TELL_MS;
     if (replicas->arrived <= 1 || !step_replicas_are_planned(operation))
         return;
     if (!has_lost_target && !is_lagging) {
-        if (!move->failing) /* otherwise the target may be the cause */
+        if (!move->failing) /* otherwise a failure of the target may not have shown yet */
             step_replicas_record(operation, NULL);
         return;
     }
