@@ -86,6 +86,7 @@ static void build_set_contact(
         model->cluster_changed = true;
         node->contact = contact;
         node->contact_since = now;
+        node->was_unreachable |= contact >= MODEL_NO_ANSWER;
     }
 }
 

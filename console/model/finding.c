@@ -215,7 +215,7 @@ bool finding_has_just_returned(const struct model_node *node)
         2 * setting_number(&node->settings, SETTING_NODE_TIMEOUT, NODE_TIMEOUT_MS) + PONG_MS;
     if (!model_node_responds(node))
         return false;
-    if (node->lost_at != 0 && node->lost_at < node->contact_since)
+    if (node->was_unreachable && node->lost_at != 0 && node->lost_at < node->contact_since)
         return node->heard_at - node->contact_since < limit;
     return node->figures_at != 0 && node->figures.uptime >= 0 &&
            node->figures.uptime * 1000 < limit; /* it came back before we polled it */
