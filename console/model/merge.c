@@ -394,6 +394,23 @@ static void merge_log_health(struct model *model, int index, int64_t now, int64_
     }
 }
 
+/* A replica that the network has cut off reports its connection as up until repl-timeout, even if
+ * its primary has been restarted since. */
+static void merge_correct_link(const struct model *model, struct model_node *replica)
+{
+    struct model_figures *own = &replica->figures;
+    int index =
+        replica->replica && own->link_up ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || !finding_has_figures(model->nodes[index]))
+        return;
+    const struct model_figures *its = &model->nodes[index]->figures;
+    if (its->replica || its->uptime < 0 || own->link_idle <= 0 ||
+        its->uptime > own->link_idle + 1 || strcmp(its->replid, own->replid) == 0)
+        return;
+    own->link_up = false;
+    own->link_down_for = own->link_idle;
+}
+
 static void merge_health(struct model *model, int64_t now, int64_t wall, int64_t fresh_ms)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -482,6 +499,8 @@ void model_merge(struct model *model, int64_t now, int64_t wall, int64_t fresh_m
         merge_add_new_nodes(model, now, wall, fresh_ms);
         merge_roles(model, now, wall, fresh_ms, release);
     }
+    for (size_t i = 0; i < model->node_count; i++)
+        merge_correct_link(model, model->nodes[i]);
     merge_health(model, now, wall, fresh_ms);
     if (usable)
         model_slots_find_owners(model, now, fresh_ms);
