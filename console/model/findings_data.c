@@ -114,6 +114,12 @@ static void findings_find_last_copy(
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
+        if (model_node_is_lost(model->nodes[i])) { /* it can't take over */
+            finding_advise(finding, "before you repair its network connection, %s",
+                recovery_backup_describe_memory(model, i).text);
+            findings_add_deadline(finding, model->nodes[i]);
+            continue;
+        }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
         char instead[2 * sizeof save] = "";
         struct format uptime;

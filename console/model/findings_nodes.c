@@ -140,7 +140,12 @@ static void findings_advise_on_stopped(
 static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    if (finding_has_just_returned(node))
+    if (recovery_is_isolated_with_writes(model, index))
+        finding_advise(finding,
+            "first %s: it may have writes that its shard lacks, and will delete them when it "
+            "rejoins. Then make sure that the other nodes can connect to its cluster bus port",
+            recovery_backup_describe_memory(model, index).text);
+    else if (finding_has_just_returned(node))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (node->contact == MODEL_NOT_ASKED)
         finding_advise(finding, "%s", finding_not_asked_advice);

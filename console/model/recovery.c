@@ -378,6 +378,20 @@ bool recovery_risks_sync(const struct model *model, int replica)
            recovery_awaits_loading_primary(model, replica);
 }
 
+bool recovery_is_isolated_with_writes(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!model_node_is_lost(node) || !finding_has_figures(node) || node->slot_count > 0 ||
+        node->figures.keys <= 0)
+        return false;
+    for (size_t i = 0; i < model->node_count;
+         i++) /* a replica that is behind may have been elected */
+        if (model->nodes[i]->slot_count > 0 && finding_has_figures(model->nodes[i]) &&
+            recovery_count_missed_bytes(&model->nodes[i]->figures, &node->figures) > PING_BYTES)
+            return true;
+    return (!node->replica && !node->figures.replica) || recovery_risks_sync(model, index);
+}
+
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
 {
     const struct model_node *node = model->nodes[primary];

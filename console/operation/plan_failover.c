@@ -240,7 +240,8 @@ bool plan_failover_check_consent(
     return !recovery.needs_consent ||
            error_set(error, "%s: %s. To proceed anyway, add --accept-loss",
                recovery_describe_loss(model, primary, &recovery).text,
-               model_node_is_lost(model->nodes[primary])
+               model_node_is_lost(model->nodes[primary]) &&
+                       !finding_has_figures(model->nodes[primary])
                    ? recovery_describe_alternative(model, primary, &recovery).text
                : recovery_risks_sync(model, replica)
                    ? "see slotctl check first, because waiting may lose the replica's keys instead"

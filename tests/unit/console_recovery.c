@@ -640,6 +640,45 @@ Test(console_recovery, no_slots_move_from_or_to_a_primary_whose_replica_is_the_l
     expect_plan_refused(plan_remove(model, empty, false, &plan, &error), &error, reason);
 }
 
+/* --- network partitions --- */
+
+Test(console_recovery, a_connection_to_a_restarted_primary_protects_no_keys)
+{
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_link_status:up\r\nmaster_last_io_seconds_ago:20\r\n"
+        "master_replid:old\r\nslave_repl_offset:99\r\ndb0:keys=307,expires=0\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "last-copy");
+    cr_assert_not_null(finding);
+    cr_expect_not_null(strstr(finding->advice, "let 7005 take over"), "%s", finding->advice);
+
+    fake_cluster_report_failed(model, 7005, true);
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+    cr_expect(strstr(advice, "run SAVE on 7005") && !strstr(advice, "take over"), "%s", advice);
+}
+
+Test(console_recovery, an_isolated_node_with_newer_writes_is_saved_and_not_removed)
+{
+    struct plan plan;
+    struct error error;
+    set_replica(ALL, "master_replid:old\r\nuptime_in_seconds:900");
+    fake_cluster_say(model, 7001,
+        "master_replid:new\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\nuptime_in_seconds:"
+        "900\r\ndb0:keys=5000,expires=0\r\n");
+    fake_cluster_report_failed(model, 7005, true);
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "node-down");
+    cr_expect_null(strstr(finding->text, "is back"), "%s", finding->text);
+    cr_expect_eq(
+        strstr(finding->advice, "first run SAVE on 7005"), finding->advice, "%s", finding->advice);
+    struct guard_request request = { GUARD_RETIRE, fake_cluster_find(model, 7005) };
+    cr_expect_not(guard_permits(model, &request, &error));
+    expect_plan_refused(
+        plan_remove(model, request.node, false, &plan, &error), &error, "may have writes");
+}
+
 Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
 {
     static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
