@@ -141,10 +141,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
 {
     const struct model_node *node = model->nodes[index];
     if (recovery_is_isolated_with_writes(model, index))
-        finding_advise(finding,
-            "first %s: it may have writes that its shard lacks, and will delete them when it "
-            "rejoins. Then make sure that the other nodes can connect to its cluster bus port",
-            recovery_backup_describe_memory(model, index).text);
+        recovery_backup_advise_isolated(finding, model, index);
     else if (finding_has_just_returned(node))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (node->contact == MODEL_NOT_ASKED)

@@ -152,6 +152,14 @@ static void findings_find_no_link(
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
+        if (!model_node_is_lost(node) && recovery_is_isolated_with_writes(model, i)) {
+            recovery_backup_advise_isolated(
+                finding_add(findings, row, model, i,
+                    "replica %s still follows a primary that has been replaced",
+                    finding_node_name(model, i).text),
+                model, i);
+            continue;
+        }
         if (!node->replica || node->figures_at == 0 || node->contact != MODEL_ANSWERED ||
             node->figures.link_up || node->figures.loading)
             continue;

@@ -64,12 +64,6 @@ static bool guard_check_strays(
  * other. A lost node is left to the recovery of its shard. */
 static bool guard_check_retire(const struct model *model, int node, struct error *error)
 {
-    if (recovery_is_isolated_with_writes(model, node))
-        return error_set(error,
-            "%s is running, although the other nodes can't reach it, and may have writes that its "
-            "shard lacks. slotctl check shows how to save them; afterwards, or if nobody needs "
-            "them, stop the node",
-            finding_node_name(model, node).text);
     if (model_node_is_lost(model->nodes[node]))
         return true;
     for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
@@ -670,6 +664,13 @@ bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
     int node = request->node, peer = request->peer;
+    if ((request->action == GUARD_DISCARD || request->action == GUARD_RETIRE) &&
+        recovery_is_isolated_with_writes(model, node))
+        return error_set(error,
+            "%s is cut off from its shard, but it is running, and may have writes that the shard "
+            "lacks. slotctl check shows how to save them; afterwards, or if nobody needs them, "
+            "stop the node",
+            finding_node_name(model, node).text);
     if (request->action == GUARD_DISCARD)
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)

@@ -59,7 +59,7 @@ bool recovery_may_have_data(const struct model *model, const struct model_node *
     return !model_has_other_data(model, replica) &&
            (!recovery_saves_nothing(replica) || recovery_has_rdb(replica) ||
                replica->figures.aof == MODEL_AOF_INCOMPLETE || !model_node_is_slotd(replica) ||
-               recovery_may_be_running(replica));
+               recovery_may_be_running(replica) || finding_has_figures(replica));
 }
 
 /* Adds the primaries without slots that don't answer and are in this shard; -1: in no known one. */
@@ -310,23 +310,28 @@ static const struct model_node *recovery_find_diverged_primary(
     return has_diverged ? model->nodes[index] : NULL;
 }
 
+/* Whether a running primary has the node's replication history, or all but `slack` bytes. */
+static bool recovery_is_continued(
+    const struct model *model, const struct model_node *node, int64_t slack)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *its = &model->nodes[i]->figures;
+        if (model->nodes[i] != node && finding_has_figures(model->nodes[i]) && !its->replica &&
+            (strcmp(its->replid, node->figures.replid) == 0 ||
+                (strcmp(its->replid2, node->figures.replid) == 0 && node->figures.offset > 0 &&
+                    recovery_count_missed_bytes(its, &node->figures) <= slack)))
+            return true;
+    }
+    return false;
+}
+
 bool recovery_has_orphaned_keys(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || !finding_has_figures(model->nodes[primary]) ||
-        !finding_has_figures(node) || node->figures.keys <= 0 || node->figures.link_up ||
-        node->figures.loading)
-        return false;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_figures *its = &model->nodes[i]->figures;
-        if (finding_has_figures(model->nodes[i]) && !its->replica &&
-            (strcmp(its->replid, node->figures.replid) == 0 ||
-                (strcmp(its->replid2, node->figures.replid) == 0 && node->figures.offset > 0 &&
-                    recovery_count_missed_bytes(its, &node->figures) <= 0)))
-            return false;
-    }
-    return true;
+    return primary != MODEL_NOBODY && finding_has_figures(model->nodes[primary]) &&
+           finding_has_figures(node) && node->figures.keys > 0 && !node->figures.link_up &&
+           !node->figures.loading && !recovery_is_continued(model, node, 0);
 }
 
 bool recovery_may_have_more(const struct model *model, int replica)
@@ -372,24 +377,36 @@ bool recovery_risks_sync(const struct model *model, int replica)
     const struct model_node *primary = model->nodes[index];
     if (primary->contact == MODEL_CLIENTS_FULL || primary->contact == MODEL_LOGIN_REFUSED ||
         primary->contact == MODEL_TLS_REFUSED || primary->health == MODEL_HIDDEN)
-        return finding_has_figures(node) && !node->figures.link_up && !node->syncs &&
+        return finding_has_figures(node) &&
+               (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
                node->figures.keys > 0;
     return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
            recovery_awaits_loading_primary(model, replica);
 }
 
-bool recovery_is_isolated_with_writes(const struct model *model, int index)
+/* Whether the replica follows a former primary, whose successor lacks some of its writes. */
+static bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)
 {
-    const struct model_node *node = model->nodes[index];
-    if (!model_node_is_lost(node) || !finding_has_figures(node) || node->slot_count > 0 ||
-        node->figures.keys <= 0)
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count > 0)
         return false;
-    for (size_t i = 0; i < model->node_count;
-         i++) /* a replica that is behind may have been elected */
+    for (size_t i = 0; i < model->node_count; i++)
         if (model->nodes[i]->slot_count > 0 && finding_has_figures(model->nodes[i]) &&
             recovery_count_missed_bytes(&model->nodes[i]->figures, &node->figures) > PING_BYTES)
             return true;
-    return (!node->replica && !node->figures.replica) || recovery_risks_sync(model, index);
+    return false;
+}
+
+bool recovery_is_isolated_with_writes(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!finding_has_figures(node) || node->figures.loading || node->slot_count > 0 ||
+        node->figures.keys <= 0)
+        return false;
+    if (!model_node_is_lost(node))
+        return recovery_has_missed_failover(model, node);
+    return (!node->replica && !node->figures.replica) ||
+           !recovery_is_continued(model, node, PING_BYTES);
 }
 
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
@@ -494,6 +511,13 @@ static bool recovery_may_have_old_file(const struct model *model, const struct m
         return !recovery_may_have_data(model, replica);
     return replica->figures.keys == 0 && replica->figures.link_down_for >= 0 &&
            recovery_disk_of(replica) != RECOVERY_DISK_EMPTY;
+}
+
+/* A node that is only cut off from the others still has its keys in memory. */
+static enum recovery_place recovery_place_of_lost(const struct model_node *node)
+{
+    return finding_has_figures(node) && node->figures.keys > 0 ? RECOVERY_IN_MEMORY
+                                                               : RECOVERY_ON_DISK;
 }
 
 static void recovery_add_other(
@@ -606,7 +630,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.copy = RECOVERY_OLD_COPY;
     recovery_add_former_replicas(&recovery, model, node);
     for (unsigned r = 0; r < lost_count; r++) /* even a full copy may have been lagging */
-        recovery_add_other(&recovery, lost[r], RECOVERY_ON_DISK, false);
+        recovery_add_other(
+            &recovery, lost[r], recovery_place_of_lost(model->nodes[lost[r]]), false);
     for (unsigned r = 0; r < count && recovery.copy != RECOVERY_FULL_COPY; r++)
         if (recovery_may_have_old_file(model, model->nodes[replicas[r]]))
             recovery_add_other(&recovery, replicas[r], RECOVERY_ON_DISK, false);

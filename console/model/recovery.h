@@ -117,8 +117,9 @@ bool recovery_is_last_copy(const struct model *model, int replica);
  * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
-/* Whether a node without slots answers although the others can't reach it, and may have writes that
- * it will delete when they can: it still considers itself a primary, or its primary lacks them. */
+/* Whether a node without slots answers, is cut off from the others or still follows a primary that
+ * has been replaced, and may have writes that no running primary has. It deletes them when it
+ * rejoins its shard. */
 bool recovery_is_isolated_with_writes(const struct model *model, int index);
 /* Whether the replica is about to synchronize with a primary that answers, and has writes that
  * no such primary has. It may have come from a shard that has lost them since. */

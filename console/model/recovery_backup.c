@@ -140,3 +140,11 @@ void recovery_backup_advise_first(struct finding *finding, const struct model *m
         "first %s: a replica that reconnects deletes any writes that its primary lacks. Then %s",
         recovery_backup_describe(model, holders, count).text, then);
 }
+
+void recovery_backup_advise_isolated(struct finding *finding, const struct model *model, int node)
+{
+    finding_advise(finding,
+        "first %s: it may have writes that its shard lacks, and will delete them when it rejoins. "
+        "Then make sure that the other nodes can connect to its cluster bus port",
+        recovery_backup_describe_memory(model, node).text);
+}

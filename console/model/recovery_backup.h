@@ -22,5 +22,7 @@ struct recovery_backup recovery_backup_describe_all(
 /* For advice that may reconnect replicas of this primary, or of any if it is MODEL_NOBODY: puts a
  * backup of those with recovery_risks_sync() before it. */
 void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary);
+/* For a node with recovery_is_isolated_with_writes(). */
+void recovery_backup_advise_isolated(struct finding *finding, const struct model *model, int node);
 
 #endif

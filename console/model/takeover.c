@@ -139,16 +139,27 @@ bool takeover_may_stand(const struct model_node *replica)
            (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
 }
 
+static int64_t takeover_ping_period(const struct model_node *replica)
+{
+    enum { DEFAULT_S = 10 };
+    return setting_number(&replica->settings, SETTING_PING_PERIOD, DEFAULT_S);
+}
+
+bool takeover_misses_pings(const struct model_node *replica)
+{
+    return replica->figures.link_idle - 1 > takeover_ping_period(replica);
+}
+
 bool takeover_will_stand(const struct model *model, const struct model_node *replica)
 {
-    enum { FACTOR = 10, PING_PERIOD_S = 10 }; /* the defaults */
+    enum { FACTOR = 10 }; /* the default */
     const struct model_figures *figures = &replica->figures;
     int64_t factor = setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, FACTOR);
     int64_t timeout =
         setting_number(&replica->settings, SETTING_NODE_TIMEOUT, takeover_node_timeout(model));
     int64_t age = figures->link_up ? figures->link_idle : figures->link_down_for;
-    int64_t period = setting_number(&replica->settings, SETTING_PING_PERIOD, PING_PERIOD_S);
-    double limit = (double)period + ((double)factor + 1) * (double)timeout / 1000;
+    double limit =
+        (double)takeover_ping_period(replica) + ((double)factor + 1) * (double)timeout / 1000;
     return takeover_may_stand(replica) && (factor == 0 || (double)age <= limit);
 }
 

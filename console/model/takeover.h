@@ -18,6 +18,8 @@ bool takeover_may_stand(const struct model_node *replica);
 bool takeover_will_stand(const struct model *model, const struct model_node *replica);
 /* Such a replica of this primary; MODEL_NOBODY: it has none. */
 int takeover_find_candidate(const struct model *model, int primary);
+/* Whether its connection has been idle for longer than repl-ping-replica-period. */
+bool takeover_misses_pings(const struct model_node *replica);
 /* How many milliseconds the node has been lost. If this console has never had an answer from it,
  * this is derived from the newest pong that another node has received. A node that doesn't answer
  * us is never lost for longer than since that pong. */

@@ -327,7 +327,7 @@ static void plan_repair_note_loss(const struct repair *repair)
         return;
     struct recovery recovery = recovery_find(model, owner, MODEL_NOBODY);
     for (unsigned h = 0; h < recovery.other_count; h++)
-        if (recovery.others[h].has_moved)
+        if (recovery.others[h].has_moved || recovery.others[h].place == RECOVERY_IN_MEMORY)
             plan_note(repair->plan, "first %s",
                 recovery_backup_describe(model, &recovery.others[h], 1).text);
 }

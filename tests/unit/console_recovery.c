@@ -679,6 +679,14 @@ Test(console_recovery, an_isolated_node_with_newer_writes_is_saved_and_not_remov
         plan_remove(model, request.node, false, &plan, &error), &error, "may have writes");
 }
 
+Test(console_recovery, an_isolated_replica_of_a_dead_primary_has_its_keys_in_memory)
+{
+    lose(servers[1], &disks[0], &copies[0], 1, true);
+    fake_cluster_report_failed(model, 7005, true);
+    fake_cluster_update(model);
+    expect_recovery_advice("run SAVE on 7005", true);
+}
+
 Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
 {
     static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
