@@ -120,10 +120,10 @@ static bool follow_has_failed(void *context)
 }
 
 /* A new primary may have executed writes that no stream has reported. */
-static void follow_check_primaries(struct import_follow *follow)
+static void follow_check_view(struct import_follow *follow, const struct address *viewer)
 {
     struct import *import = follow->import;
-    import_open_source(import, &follow->sources[0].address, 0);
+    import_open_source(import, viewer, 0);
     import_find_primaries(import);
     for (size_t i = 0; i < import->owner_count; i++) {
         bool followed = false;
@@ -132,6 +132,15 @@ static void follow_check_primaries(struct import_follow *follow)
         if (!followed)
             import_keep_failure(import, "the source has a new primary, whose writes are missing");
     }
+}
+
+/* A primary that is cut off from its cluster doesn't know that it has been replaced. So all are
+ * asked before the end. */
+static void follow_check_primaries(struct import_follow *follow)
+{
+    size_t count = follow->finishing ? follow->source_count : 1;
+    for (size_t i = 0; i < count && !follow_has_failed(follow); i++)
+        follow_check_view(follow, &follow->sources[i].address);
 }
 
 /* Deletes the keys of the group that the source no longer has. A flush may have removed them after
