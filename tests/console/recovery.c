@@ -588,7 +588,8 @@ Test(console_recovery, the_only_node_gets_its_slots_back)
     node_expect(node, "OK", "SET foo bar");
     node_expect(node, "OK", "CLUSTER DELSLOTS 5 12182");
     cr_expect_eq(
-        slotctl("-p %d --yes fix slots-without-owner", node_port(node)), 0, "%s", slotctl_output);
+        slotctl("-p %d --yes fix slots-without-owner --accept-loss 5,12182", node_port(node)), 0,
+        "%s", slotctl_output);
     wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     cr_expect_eq(node_integer(node, "EXISTS foo"), 1);
 }
