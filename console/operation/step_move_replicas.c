@@ -89,7 +89,9 @@ static void step_replicas_end_query(struct operation *operation, bool is_safe)
     event_del(replicas->timer);
     if (is_safe)
         replicas->confirmed = replicas->asked;
-    if (replicas->confirmed == replicas->arrived && replicas->recorded > 1)
+    /* Of several replicas, one that is behind may be elected. */
+    if (replicas->confirmed == replicas->arrived && replicas->recorded > 1 &&
+        !node_id_is_set(&operation->plan.nodes[operation->move->target].replicas[1]))
         step_replicas_record(operation, NULL);
     replicas->safe = replicas->asked;
     replicas->asked = 0;
