@@ -229,25 +229,10 @@ static bool plan_repair_share_out(
     return left == 0;
 }
 
-/* How many empty slots can lie next to one with keys by chance. */
-static int plan_repair_find_reach(const struct slot_set *slots, const int *holders)
-{
-    enum { NEAR = 32, SAMPLE = 10, GAPS = 8 };
-    int first = -1, last = -1, count = 0;
-    for (int s = 0; s < SLOT_COUNT; s++) {
-        if (slot_set_has(slots, (unsigned)s) && holders[s] != MODEL_NOBODY) {
-            first = count++ == 0 ? s : first;
-            last = s;
-        }
-    }
-    int reach = count >= SAMPLE ? GAPS * (last - first) / count : 0;
-    return reach > NEAR ? reach : NEAR;
-}
-
 /* A few empty slots between other lost slots go to the same owner: a node loses slots in ranges. */
 static void plan_repair_follow_neighbours(const struct slot_set *slots, int *holders)
 {
-    int reach = plan_repair_find_reach(slots, holders);
+    enum { NEAR = 32 };
     for (int step = 1; step >= -1; step -= 2) {
         int follows = MODEL_NOBODY, distance = 0;
         for (int s = step > 0 ? 0 : SLOT_COUNT - 1; s >= 0 && s < SLOT_COUNT; s += step) {
@@ -255,7 +240,7 @@ static void plan_repair_follow_neighbours(const struct slot_set *slots, int *hol
             distance = lost && holders[s] == MODEL_NOBODY ? distance + 1 : 0;
             if (distance == 0)
                 follows = lost ? holders[s] : MODEL_NOBODY;
-            else if (distance <= reach)
+            else if (distance <= NEAR)
                 holders[s] = follows;
         }
     }

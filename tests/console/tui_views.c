@@ -495,8 +495,8 @@ Test(tui_views, slots_without_an_owner_get_a_safe_repair_if_their_keys_are_there
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *owner = cluster_owner_of_slot(cluster, 0);
-    cluster_fill(cluster, "key:", 300);
-    struct terminal *terminal = open_view(cluster, "1", "300 keys");
+    cluster_fill(cluster, "key:", 9000);
+    struct terminal *terminal = open_view(cluster, "1", "9,000 keys");
     node_expect(owner, "OK", "CLUSTER DELSLOTSRANGE 0 4999");
     for (int i = 0; i < 3; i++)
         if (cluster->nodes[i] != owner)
