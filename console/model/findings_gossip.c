@@ -232,6 +232,8 @@ static void findings_find_refusing_state(
             finding_advise(finding,
                 "%s was forgotten and has only just rejoined; if the other nodes drop it again: %s",
                 rejoined->name, rejoined->advice);
+        else if (recovery_is_isolated_with_writes(model, i))
+            recovery_backup_advise_isolated(finding, model, i);
         else
             finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }

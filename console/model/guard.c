@@ -616,7 +616,10 @@ static bool guard_check_take_over(
     if (guard_can_move_strays(model, primary) &&
         !guard_check_strays(model, request->node, primary, error))
         return false;
+    /* A full copy of a primary that has lost its keys is worth less than any older one. */
     if (best.replica != MODEL_NOBODY &&
+        (!recovery_is_last_copy(model, request->node) ||
+            recovery_is_last_copy(model, best.replica)) &&
         recovery_has_more(model, primary, best.replica, request->node))
         return error_set(error, "%s: choose %s. %s", loss.text,
             finding_node_name(model, best.replica).text,

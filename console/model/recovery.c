@@ -384,27 +384,23 @@ bool recovery_risks_sync(const struct model *model, int replica)
            recovery_awaits_loading_primary(model, replica);
 }
 
-/* Whether the replica follows a former primary, whose successor lacks some of its writes. */
+/* Whether the replica follows a primary that another node has replaced. */
 static bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)
 {
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count > 0)
         return false;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->slot_count > 0 && finding_has_figures(model->nodes[i]) &&
-            recovery_count_missed_bytes(&model->nodes[i]->figures, &node->figures) > PING_BYTES)
-            return true;
-    return false;
+    struct slot_set former = model_view_slots(&node->view, &node->primary);
+    return model->nodes[primary]->replica || !slot_set_is_empty(&former);
 }
 
 bool recovery_is_isolated_with_writes(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
     if (!finding_has_figures(node) || node->figures.loading || node->slot_count > 0 ||
-        node->figures.keys <= 0)
+        node->figures.keys <= 0 ||
+        (!model_node_is_lost(node) && !recovery_has_missed_failover(model, node)))
         return false;
-    if (!model_node_is_lost(node))
-        return recovery_has_missed_failover(model, node);
     return (!node->replica && !node->figures.replica) ||
            !recovery_is_continued(model, node, PING_BYTES);
 }

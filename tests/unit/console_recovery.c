@@ -652,6 +652,13 @@ Test(console_recovery, a_connection_to_a_restarted_primary_protects_no_keys)
     const struct finding *finding = fake_cluster_finding(model, "last-copy");
     cr_assert_not_null(finding);
     cr_expect_not_null(strstr(finding->advice, "let 7005 take over"), "%s", finding->advice);
+    struct plan plan;
+    struct error error;
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\nmaster_replid:new\r\n");
+    cr_assert(
+        plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        "its sibling has copied the empty primary: %s", error.text);
+    plan_free(&plan);
 
     fake_cluster_report_failed(model, 7005, true);
     fake_cluster_update(model);
