@@ -41,9 +41,18 @@ static bool step_replicas_have(const struct step_move *move, unsigned all_but)
     return replicas->arrived - replicas->safe <= all_but;
 }
 
-static bool step_replicas_are_planned(const struct operation *operation)
+/* Of the target. It may have got more since the plan was made, or have lost them in a failover. */
+static unsigned step_replicas_count(const struct operation *operation)
 {
-    return node_id_is_set(&operation->plan.nodes[operation->move->target].replicas[0]);
+    const struct plan_node *target = &operation->plan.nodes[operation->move->target];
+    const struct model *model = operation->options.model;
+    unsigned planned = 0, present = 0;
+    while (planned < PLAN_REPLICAS_MAX && node_id_is_set(&target->replicas[planned]))
+        planned++;
+    for (size_t i = 0; i < model->node_count; i++)
+        present +=
+            model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &target->id);
+    return present > planned ? present : planned;
 }
 
 /* Starts a query if none is running, and some arrivals may not be at any replica. */
@@ -91,7 +100,7 @@ static void step_replicas_end_query(struct operation *operation, bool is_safe)
         replicas->confirmed = replicas->asked;
     /* Of several replicas, one that is behind may be elected. */
     if (replicas->confirmed == replicas->arrived && replicas->recorded > 1 &&
-        !node_id_is_set(&operation->plan.nodes[operation->move->target].replicas[1]))
+        step_replicas_count(operation) <= 1)
         step_replicas_record(operation, NULL);
     replicas->safe = replicas->asked;
     replicas->asked = 0;
@@ -271,7 +280,7 @@ static void step_replicas_read_offset(struct operation *operation, struct bytes 
     struct bytes replid;
     if (replicas->offset < 0)
         replicas->offset = offset;
-    if (replicas->asking <= replicas->recorded || !step_replicas_are_planned(operation) ||
+    if (replicas->asking <= replicas->recorded || step_replicas_count(operation) == 0 ||
         !reply_field(info, "master_replid", &replid) || replid.len != NODE_ID_LEN)
         return;
     replicas->recorded = replicas->asking;
@@ -348,7 +357,7 @@ void step_move_replicas_finish(struct operation *operation)
         replicas->confirmed < replicas->safe || (move->failing && move->failed_at == move->target &&
                                                     replicas->confirmed < replicas->arrived);
     bool is_lagging = replicas->asked != 0 && client_now() - replicas->since >= TELL_MS;
-    if (replicas->arrived <= 1 || !step_replicas_are_planned(operation))
+    if (replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0))
         return;
     if (!has_lost_target && !is_lagging) {
         if (!move->failing) /* otherwise a failure of the target may not have shown yet */
