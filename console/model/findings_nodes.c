@@ -146,8 +146,6 @@ static void findings_advise_way_back(struct finding *finding, const struct model
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (node->contact == MODEL_NOT_ASKED)
         finding_advise(finding, "%s", finding_not_asked_advice);
-    else if (model_node_is_loading(node))
-        finding_advise(finding, "wait until it has loaded its data");
     else if (model_node_responds(node))
         finding_advise(
             finding, "make sure that the other nodes can connect to its cluster bus port");

@@ -41,7 +41,7 @@ static bool step_replicas_have(const struct step_move *move, unsigned all_but)
     return replicas->arrived - replicas->safe <= all_but;
 }
 
-/* Of the target. It may have got more since the plan was made, or have lost them in a failover. */
+/* The target's replicas. It may have gained some since the plan, or lost them in a failover. */
 static unsigned step_replicas_count(const struct operation *operation)
 {
     const struct plan_node *target = &operation->plan.nodes[operation->move->target];
