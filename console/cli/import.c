@@ -273,7 +273,7 @@ static struct error import_check_interrupted(const struct import *import)
     else if (import->total < keys &&
              (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids)
         error_set(&text,
-            "the source has been restarted or replaced since this import was interrupted, and has "
+            "the source was restarted or replaced after this import was interrupted, and now has "
             "%s instead of %s. This cluster may be missing keys that the source has lost",
             format_keys(&now, import->total), format_count(&then, keys));
     return text;

@@ -366,8 +366,8 @@ static void findings_find_surplus(
                 recovery_backup_describe_memory(model, i).text);
         else
             finding_advise(finding,
-                "%s: a full sync deletes such writes, so they are gone if it has had one since its "
-                "primary took over. Otherwise, to serve them, fail over to the replica, and then "
+                "%s: a full sync deletes such writes, so they are gone if the replica has had one "
+                "since the failover. If it still has them, fail over to the replica, and then "
                 "replace its former primary. If nobody needs them, run CONFIG RESETSTAT on the "
                 "primary",
                 recovery_backup_describe_memory(model, i).text);

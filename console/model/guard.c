@@ -670,9 +670,9 @@ bool guard_permits(
     if ((request->action == GUARD_DISCARD || request->action == GUARD_RETIRE) &&
         recovery_is_isolated_with_writes(model, node))
         return error_set(error,
-            "%s is cut off from its shard, but it is running, and may have writes that the shard "
-            "lacks. slotctl check shows how to save them; afterwards, or if nobody needs them, "
-            "stop the node",
+            "%s is cut off from its shard, but is still running and may have writes that the shard "
+            "lacks. Save them as slotctl check advises, unless you don't need them, and then stop "
+            "the node",
             finding_node_name(model, node).text);
     if (request->action == GUARD_DISCARD)
         return guard_check_discard(model, node, error);

@@ -22,7 +22,7 @@ struct model_shard_keys {
     int64_t seen_at;             /* client_now() */
     int64_t expiring_hashes;
     double expiry_rate; /* keys per ms, since its start */
-    /* Its slots at the primary's last poll, and at the one before: the keys are counted earlier. */
+    /* The shard's slots at the last two polls, newest first: a key count may predate a move. */
     struct polled_slots {
         unsigned count;
         bool are_open;
@@ -136,8 +136,8 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     return true;
 }
 
-/* Only now is it known whether slots left the shard just before the previous process ended. They
- * may have had any share of the keys, but a few slots seldom have all. */
+/* If slots were leaving the shard, the missing keys may have moved with them. The loss is then only
+ * a warning, unless the shard has lost all its keys and kept at least half of its slots. */
 static void lost_keys_log(struct model *model, const struct model_shard *shard,
     struct model_shard_keys *had, struct polled_slots now)
 {

@@ -218,7 +218,7 @@ struct model_node {
     int64_t health_since; /* client_now() when health last changed */
     enum model_contact contact;
     int64_t contact_since; /* client_now() when contact last changed */
-    bool was_unreachable;  /* at some time, for this console */
+    bool was_unreachable;  /* this console has failed to reach it at least once */
     /* While it doesn't answer us: the newest pong that other nodes had from it when it stopped
      * answering, by their clocks; 0: not known. */
     int64_t last_pong;

@@ -106,13 +106,13 @@ bool interrupted_may_have_lost_keys(
     if (arrival == ARRIVAL_LOST)
         error_set(warning,
             "warning: %s lacks the last writes that its shard received during operation %u (see "
-            "slotctl resume), so moved keys may be lost. Copy the files of the shard's former "
-            "primary before you start it",
+            "slotctl resume), so moved keys may be lost. Copy the former primary's files before "
+            "you restart that node",
             finding_node_name(model, node).text, entry->number);
     else if (arrival == ARRIVAL_UNKNOWN)
         error_set(warning,
-            "warning: the keys that operation %u moved last (see slotctl resume) may be lost: no "
-            "replica had confirmed them, and their target has been restarted or replaced since",
+            "warning: the last keys moved by operation %u (see slotctl resume) may be lost: the "
+            "target was restarted or replaced, and no replica is known to have received them",
             entry->number);
     return arrival == ARRIVAL_LOST || arrival == ARRIVAL_UNKNOWN;
 }
@@ -123,7 +123,7 @@ bool interrupted_check_targets(
     int node;
     return interrupted_trace_all(entry, model, &node) != ARRIVAL_PENDING ||
            error_set(error,
-               "%s doesn't answer, and may have the only copy of the keys that were moved last. "
+               "%s doesn't answer, and may have the only copy of the most recently moved keys. "
                "Recover its shard as slotctl check advises, and then resume",
                finding_node_name(model, node).text);
 }

@@ -270,9 +270,9 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
     return error_set(rejoin->error,
         "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
         "that. First run SAVE on both, and copy their RDB files for slotctl restore. To keep the "
-        "keys of %s, repeat this command with --accept-loss but without --yes, and confirm it only "
-        "if that node joins as a primary. To keep those of the replica, run slotctl failover %s "
-        "--force first",
+        "keys of %s, repeat this command with --accept-loss but without --yes, and confirm only if "
+        "the plan says that it joins as a primary. To keep the replica's keys, run slotctl "
+        "failover %s --force first",
         name.text, format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
         format_count(&others, model->nodes[replica]->figures.keys), other.text, name.text,
         other.text);

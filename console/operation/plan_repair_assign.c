@@ -259,7 +259,7 @@ static int *plan_repair_find_owners(const struct repair *repair)
     return holders;
 }
 
-/* Whether something shows for each slot that a known node was its last owner. */
+/* Whether the last owner of each slot is known, or the user accepts the loss of its keys. */
 static bool plan_repair_knows_owners(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -274,8 +274,8 @@ static bool plan_repair_knows_owners(const struct repair *repair)
         unknown += slot_set_has(repair->finding->slots, s) && owners[s] == MODEL_NOBODY;
     free(owners);
     snprintf(why, sizeof why,
-        "nothing shows where the keys of %u of these slots are. If their owner was forgotten "
-        "(CLUSTER FORGET), assigning them would delete its keys: start that node if it is down, "
+        "the last owner of %u of these slots is unknown. If their owner was forgotten (CLUSTER "
+        "FORGET), assigning them would delete its keys: start that node if it is down, "
         "and rejoin it first with slotctl -h THAT_NODE fix. If no node was forgotten, nothing is "
         "lost",
         unknown);

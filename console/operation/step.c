@@ -129,7 +129,6 @@ static void step_take_sample(struct operation *operation, int64_t now)
         (struct step_sample){ now, operation->keys_done, operation->slots_done };
 }
 
-/* Its own file, or that of the command that it is a part of. NULL: there is none. */
 struct operation_file *step_file(const struct operation *operation)
 {
     return operation->file != NULL ? operation->file : operation->options.file;

@@ -226,7 +226,7 @@ static struct listed_replica step_replicas_parse(struct bytes info, unsigned num
     return listed;
 }
 
-/* Whether it could be elected, if only after it wakes up. An unknown address may be that of a
+/* Whether it could be elected, now or once it responds. An unknown address may be that of a
  * server outside the cluster; but behind NAT, it may also be that of a member which isn't known to
  * be disconnected. */
 static bool step_replicas_may_stand(const struct operation *operation, const struct address *listed)
@@ -365,13 +365,14 @@ void step_move_replicas_finish(struct operation *operation)
         return;
     }
     step_log(operation,
-        "warning: no replica of %s has confirmed the keys that were moved last. If that node has "
+        "warning: no replica of %s has confirmed the most recently moved keys. If that node has "
         "failed or been replaced, they may be lost: copy its files before you start it again",
         target);
     if (step_move_is_ending(operation))
         return;
     text_print(move->failure, sizeof move->failure,
-        "%s stopped answering as a primary before a replica had confirmed all moved keys", target);
+        "%s became unreachable or was demoted before a replica had confirmed all moved keys",
+        target);
     move->failed_at = move->target;
     move->failing = true;
 }
