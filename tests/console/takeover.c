@@ -125,6 +125,14 @@ Test(console_takeover, an_atomic_move_names_the_replica_that_it_waits_for, CASE_
     expect_move_to_wait_for_replica(0, "atomic", "can't change owner until replica");
 }
 
+/* The offset up to which operation 1 has written to its target, or 0. */
+static int64_t recorded_offset(void)
+{
+    const char *text = file_read(scratch_printf("%s/slotctl/operations/1", scratch_folder()), NULL);
+    const char *field = text != NULL ? strstr(text, "\"offset\":") : NULL;
+    return field != NULL ? atoll(strchr(field, ':') + 1) : 0;
+}
+
 /* The replica of the target loses its connection during the move of these slots. */
 static void expect_loss_to_be_reported(const char *slots)
 {
@@ -143,6 +151,8 @@ static void expect_loss_to_be_reported(const char *slots)
             node_port(target), slots));
     wait_until(30000, node_integer(target, "DBSIZE") > keys);
     node_expect(replica, "1", "CLIENT KILL TYPE master");
+    /* The replica may have the first batch, even if it has not confirmed it. */
+    wait_until(30000, recorded_offset() > node_info_number(replica, "slave_repl_offset"));
     wait_until(30000, has_text(output, "until a replica of"));
     node_pause(replica); /* so that it isn't elected yet */
     node_kill(target);
