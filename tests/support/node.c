@@ -350,12 +350,21 @@ void node_resume(struct node *node)
     kill(node->pid, SIGCONT);
 }
 
+/* A node that can't save its data ignores SIGTERM. */
+static bool node_has_refused_to_end(const struct node *node, size_t log_offset)
+{
+    const char *log = node_log(node);
+    return strlen(log) > log_offset &&
+           strstr(log + log_offset, "Errors trying to shut down") != NULL;
+}
+
 /* Ends all nodes before it checks anything, so that none is left after a failure. Slow builds get
  * SIGTERM, because the leak sanitizer reports at a normal end. */
 void nodes_end(void)
 {
     const char *early = NULL, *reports = NULL;
     bool has_sanitizer = test_slowness() > 1;
+    size_t logged[NODES_MAX] = { 0 };
     for (int i = 0; i < node_count; i++) {
         struct node *node = nodes[i];
         bool ran = node->pid != 0;
@@ -365,13 +374,16 @@ void nodes_end(void)
             ran = false;
         }
         if (ran) {
+            logged[i] = has_sanitizer ? strlen(node_log(node)) : 0;
             kill(node->pid, SIGCONT);
             kill(node->pid, has_sanitizer ? SIGTERM : SIGKILL);
         }
     }
     for (int i = 0; i < node_count; i++) {
         struct node *node = nodes[i];
-        if (node->pid != 0 && !wait_for(5000, node_reap(node))) {
+        if (node->pid != 0)
+            wait_for(5000, node_reap(node) || node_has_refused_to_end(node, logged[i]));
+        if (node->pid != 0) {
             kill(node->pid, SIGKILL);
             wait_for(5000, node_reap(node));
         }
