@@ -83,8 +83,13 @@ static void expect_one_primary(const char *old_program, const char *others, bool
     prober_stop(&new);
     fprintf(stderr, "the old primary took writes for %lld ms, the new one after %lld ms\n",
         (long long)(old.last - start), (long long)(new.first - start));
-    cr_expect_lt(
-        old.last, new.first, "two primaries for %lld ms", (long long)(old.last - new.first));
+    /* Redis has no lease: it accepts writes for up to 1.5 node timeouts, and so possibly beyond an
+     * election. But the others must not shorten the timeout as they do after a crash. */
+    if (old_program != NULL)
+        cr_expect_geq(new.first - start, TIMEOUT_MS);
+    else
+        cr_expect_lt(
+            old.last, new.first, "two primaries for %lld ms", (long long)(old.last - new.first));
     free(cluster);
 }
 
