@@ -44,7 +44,8 @@ static void save_data(struct shard *shard)
         wait_until(20000, strcmp(node_text(primary, "SAVE"), "OK") == 0);
         node_expect(primary, "OK", "CONFIG REWRITE");
     } else if (shard->saving == SAVES_AOF) {
-        node_expect(primary, "OK", "CONFIG SET appendonly yes");
+        /* With everysec, Redis postpones writes to the file while a slow fsync runs. */
+        node_expect(primary, "OK", "CONFIG SET appendfsync no appendonly yes");
         node_wait_aof_rewrite(primary);
     }
 }
