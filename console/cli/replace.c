@@ -251,9 +251,8 @@ static int replace_check(struct replacement *replacement)
         const struct model_node *old = model->nodes[request.node];
         if (old->slot_count > 0 && model_node_is_lost(old))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s doesn't answer, so its replica can't synchronize with it. Recover the shard "
-                "first; slotctl check shows how",
-                finding_node_name(model, request.node).text);
+                "%s %s. Recover its shard before you replace it; slotctl check shows how",
+                finding_node_name(model, request.node).text, finding_node_state(old).text);
         struct finding_text risk =
             replica_json_describe(model, model_find_address(model, &replacement->address),
                 model_find_id(model, &replacement->old));

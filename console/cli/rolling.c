@@ -2,6 +2,7 @@
  * A primary first hands over to a replica, and the next node's turn comes when all replicas are in
  * sync. */
 #include "common/memory.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_nodes.h"
@@ -521,9 +522,12 @@ static int rolling_check_all_answer(struct cli *cli)
         buffer_printf(&removal,
             ", or remove it from the cluster if it is gone for good: %s remove %s",
             client_command(cli->client, other).text, model->nodes[lost]->id.text);
+    struct finding_text state = finding_node_state(model->nodes[lost]);
+    if (!model_node_responds(model->nodes[lost]))
+        text_print(
+            state.text, sizeof state.text, "doesn't answer: %.200s", model->nodes[lost]->trouble);
     int code =
-        cli_fail(cli, CLI_PROBLEM, "%s doesn't answer: %.200s\nrolling needs all nodes: %s%.*s",
-            name, model->nodes[lost]->trouble,
+        cli_fail(cli, CLI_PROBLEM, "%s %s\nrolling needs all nodes: %s%.*s", name, state.text,
             model->nodes[lost]->slot_count > 0 ? "slotctl check explains how to recover it"
                                                : recovery_advise_return(model, lost).text,
             (int)removal.len, removal.data);

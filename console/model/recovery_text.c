@@ -212,6 +212,13 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     enum model_aof aof = model->nodes[node]->figures.aof;
     bool is_copied =
         disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
+    if (model_node_responds(model->nodes[node])) {
+        text_print(text.text, sizeof text.text,
+            "make sure that the other nodes can connect to the cluster bus port of %s, without "
+            "restarting it",
+            finding_node_name(model, node).text);
+        return text;
+    }
     if (model->nodes[node]->contact == MODEL_NO_ANSWER && model->nodes[node]->slot_count == 0) {
         text_print(text.text, sizeof text.text, "get %s to answer again without killing it",
             finding_node_name(model, node).text);
@@ -298,7 +305,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
 {
     const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
     if (model_node_is_lost(other))
-        return "is down, too, and may come back with older data";
+        return "is unreachable, too, and may come back with older data";
     if (!finding_has_figures(other))
         return NULL;
     if (recovery_lacks_most(model, node, other->figures.keys))
@@ -317,7 +324,7 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
         "start it again; if keys have been missing since it failed, copy "
         "its files first, because its primary's data will replace its own"
     };
-    if (node->contact == MODEL_NO_ANSWER)
+    if (node->contact == MODEL_NO_ANSWER || model_node_responds(node))
         return (struct finding_text){ "it is running, so follow the advice of slotctl check" };
     if (primary == MODEL_NOBODY)
         return text;

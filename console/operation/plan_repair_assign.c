@@ -326,6 +326,11 @@ static void plan_repair_note_loss(const struct repair *repair)
     if (owner == MODEL_NOBODY || !model_node_is_lost(model->nodes[owner]))
         return;
     struct recovery recovery = recovery_find(model, owner, MODEL_NOBODY);
+    if (!recovery.has_ended)
+        plan_note(repair->plan,
+            "make sure that %s isn't running: if it is only cut off, it will also delete the keys "
+            "that are only in its memory",
+            finding_node_name(model, owner).text);
     for (unsigned h = 0; h < recovery.other_count; h++)
         if (recovery.others[h].has_moved || recovery.others[h].place == RECOVERY_IN_MEMORY)
             plan_note(repair->plan, "first %s",

@@ -493,7 +493,7 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     node_kill(primary);
     cr_expect_eq(
         slotctl("-p %d --yes replace %d %s", port, node_port(primary), node_address(behind)), 1);
-    cr_expect(slotctl_printed("can't synchronize with it"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("Recover its shard before"), "%s", slotctl_output);
     const char *failover = scratch_printf("failover %d --takeover", port);
     cr_assert_eq(slotctl("-p %d --yes %s", port, failover), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("has 900 of") && slotctl_printed("seen with 1,500 keys") &&

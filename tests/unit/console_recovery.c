@@ -692,6 +692,19 @@ Test(console_recovery, an_isolated_replica_of_a_dead_primary_has_its_keys_in_mem
     fake_cluster_report_failed(model, 7005, true);
     fake_cluster_update(model);
     expect_recovery_advice("run SAVE on 7005", true);
+    expect_recovery_advice("start 7005 again", false);
+}
+
+Test(console_recovery, a_replica_that_still_follows_a_replaced_primary_is_not_removed)
+{
+    struct plan plan;
+    struct error error;
+    int replica = fake_cluster_find(model, 7005);
+    set_replica(ALL, "master_replid:old\r\nuptime_in_seconds:900");
+    fake_cluster_update(model);
+    model->nodes[fake_cluster_find(model, 7001)]->slot_count = 0;
+    expect_plan_refused(
+        plan_remove(model, replica, false, &plan, &error), &error, "may have writes");
 }
 
 Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
@@ -1501,7 +1514,7 @@ Test(console_recovery, the_files_of_a_replica_are_copied_if_its_primary_may_lack
     fake_cluster_say(model, 7001, scratch_printf(info, "new", 1, ALL));
     expect_advice("node-down", "the data of 7001, which may have been restarted");
     fake_cluster_silence(model, 7001);
-    expect_advice("node-down", "the data of 7001, which is down, too");
+    expect_advice("node-down", "the data of 7001, which is unreachable, too");
 }
 
 /* 7005 has come back as 7009, without its nodes.conf. */
