@@ -14,6 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+static const char plan_repair_rejoin_advice[] =
+    "Start that node if it is down, and rejoin it first with slotctl -h THAT_NODE fix, or with "
+    "CLUSTER MEET if it has also forgotten the others";
+
 static int plan_repair_smallest_primary(const struct model *model, const unsigned *more)
 {
     int smallest = MODEL_NOBODY;
@@ -191,9 +195,8 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     char why[480];
     snprintf(why, sizeof why,
         "these slots should have about %s keys, but all known nodes together have %s. If the keys "
-        "are on a forgotten node, assigning the slots would delete them. Start that node if it "
-        "is down, and rejoin it first with slotctl -h THAT_NODE fix",
-        format_count(&most, expected), format_count(&few, found));
+        "are on a forgotten node, assigning the slots would delete them. %s",
+        format_count(&most, expected), format_count(&few, found), plan_repair_rejoin_advice);
     if (plan_repair_accepts_all(repair))
         plan_note(repair->plan, "about %s keys in these slots are lost",
             format_count(&most, expected - found));
@@ -275,10 +278,9 @@ static bool plan_repair_knows_owners(const struct repair *repair)
     free(owners);
     snprintf(why, sizeof why,
         "the last owner of %u of these slots is unknown. If their owner was forgotten (CLUSTER "
-        "FORGET), assigning them would delete its keys: start that node if it is down, "
-        "and rejoin it first with slotctl -h THAT_NODE fix. If no node was forgotten, nothing is "
+        "FORGET), assigning them would delete its keys. %s. If no node was forgotten, nothing is "
         "lost",
-        unknown);
+        unknown, plan_repair_rejoin_advice);
     return unknown == 0 || plan_repair_may_lose(repair, why);
 }
 
