@@ -157,6 +157,18 @@ static int64_t plan_repair_count_last_seen(const struct model *model, const stru
     return keys;
 }
 
+/* Whether the keys are yet to be counted. The repair is checked again after that. */
+static bool plan_repair_awaits_count(const struct repair *repair)
+{
+    for (size_t i = 0; repair->uncounted && i < repair->model->node_count; i++) {
+        const struct model_node *node = repair->model->nodes[i];
+        if (!node->replica && !model_node_is_lost(node) &&
+            !plan_repair_has_all(repair, &node->counted))
+            return true;
+    }
+    return false;
+}
+
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
  * slots and with what their last owner was seen with. If not, the keys may be on a running node
  * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
@@ -171,12 +183,12 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     struct finding_text lone = recovery_advise_lone_node(model);
     if (lone.text[0] != '\0') /* it took only slots with keys, so they are no measure of others */
         return plan_repair_may_lose(repair, lone.text);
+    if (plan_repair_awaits_count(repair))
+        return true;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->replica || model_node_is_lost(node))
             continue;
-        if (repair->uncounted && !plan_repair_has_all(repair, &node->counted))
-            return true; /* checked again once the keys have been counted */
         int64_t keys = model_node_count_strays(node, slots);
         found += keys;
         if (node->slot_count > 0 && node->figures.keys > keys) {
@@ -265,13 +277,10 @@ static int *plan_repair_find_owners(const struct repair *repair)
 /* Whether the last owner of each slot is known, or the user accepts the loss of its keys. */
 static bool plan_repair_knows_owners(const struct repair *repair)
 {
-    const struct model *model = repair->model;
     unsigned unknown = 0;
     char why[480];
-    for (size_t i = 0; repair->uncounted && i < model->node_count; i++)
-        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
-            !plan_repair_has_all(repair, &model->nodes[i]->counted))
-            return true; /* checked again once the keys have been counted */
+    if (plan_repair_awaits_count(repair))
+        return true;
     int *owners = plan_repair_find_owners(repair);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         unknown += slot_set_has(repair->finding->slots, s) && owners[s] == MODEL_NOBODY;
