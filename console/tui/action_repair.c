@@ -198,17 +198,19 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
     bool has_reason = finding->reason != NULL;
     struct slot_set mergeable = action_mergeable_slots(finding);
     struct error ignored;
+    /* Such a plan may still be refused once the keys have been counted. */
+    const char *promise =
+        safe && plan_repair_needs_keys(finding) ? "only if no keys are lost" : "no keys are lost";
     if (has_reason)
         choice_dialog_add_row(dialog, REPAIR_REASON, -1, "Repair the cause: show the options");
     else if (safe)
-        choice_dialog_add_row(
-            dialog, REPAIR_SAFELY, -1, "Repair it: show the plan (no keys are lost)");
+        choice_dialog_add_row(dialog, REPAIR_SAFELY, -1, "Repair it: show the plan (%s)", promise);
     else
         action_add_places(dialog, model, finding);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is");
     if (has_reason && safe)
         choice_dialog_add_row(
-            dialog, REPAIR_SAFELY, -1, "Work around it for now: show the plan (no keys are lost)");
+            dialog, REPAIR_SAFELY, -1, "Work around it for now: show the plan (%s)", promise);
     if (has_reason || safe)
         action_add_places(dialog, model, finding);
     action_add_removal(dialog, model, finding);
