@@ -386,8 +386,9 @@ static void fix_print_end(const struct fix *fix)
     if (fix->emptied > 0 && !fix->cli->options.dry_run)
         cli_print(fix->cli,
             "the repairs are done, but no keys were found for %u of the slots that had no owner: "
-            "any keys that they contained are lost\n",
-            fix->emptied);
+            "any keys that they contained are lost%s\n",
+            fix->emptied,
+            fix->lost && fix->done > 1 ? ". See above for other possible losses" : "");
     else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
