@@ -43,6 +43,7 @@ struct program {
     int terminal;           /* our end of it; -1: closed */
     struct event *ready;    /* there is output */
     int status;             /* its exit code, once it has ended */
+    bool is_cancelled;      /* the user has asked for that */
     int64_t started, ended; /* client_wall_clock(); ended 0: still running */
     struct output output;
     bool shown;  /* its page is open */
@@ -149,6 +150,8 @@ static void program_ended(struct program *program)
     program->pid = 0;
     program->ended = client_wall_clock();
     program->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    if (program->is_cancelled && program->status == 1) /* it has caught the signal */
+        program->status = 128 + SIGINT;
     output_end(&program->output);
     model_poll_ask_settings(program->tui->live); /* it may have changed some */
     if (!program->shown)
@@ -332,7 +335,8 @@ static void program_page_leave(struct tui *tui, void *state)
 /* Like Ctrl-C on its terminal. */
 static void program_page_cancel(struct tui *tui, void *state)
 {
-    const struct program *program = state;
+    struct program *program = state;
+    program->is_cancelled = true;
     kill(program->pid, SIGINT);
 }
 
