@@ -210,8 +210,8 @@ static int replace_check_data(const struct replacement *replacement)
     return cli_fail(replacement->cli, CLI_PROBLEM, "%s", error.text);
 }
 
-/* No replica can take over from a primary without slots, so the new node joins as another one. */
-static int replace_check_idle(struct replacement *replacement)
+/* Whether the old node, which has no slots, could leave now. */
+static int replace_check_removal(const struct replacement *replacement)
 {
     struct cli *cli = replacement->cli;
     struct plan plan;
@@ -220,7 +220,16 @@ static int replace_check_idle(struct replacement *replacement)
             replacement->accepts_loss, &plan, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     plan_free(&plan);
-    int code = add_plan_nodes(cli, &replacement->address, 1, NULL, &plan);
+    return CLI_DONE;
+}
+
+/* No replica can take over from a primary without slots, so the new node joins as another one. */
+static int replace_check_idle(struct replacement *replacement)
+{
+    struct plan plan;
+    int code = replace_check_removal(replacement);
+    if (code == CLI_DONE)
+        code = add_plan_nodes(replacement->cli, &replacement->address, 1, NULL, &plan);
     if (code == CLI_DONE)
         plan_free(&plan);
     return code;
@@ -261,8 +270,11 @@ static int replace_check(struct replacement *replacement)
             cli_print(replacement->cli, "note: %s\n", risk.text);
         return code;
     }
-    int code =
-        add_plan_nodes(replacement->cli, &replacement->address, 1, replacement->old.text, &plan);
+    int code = cli->model->nodes[request.node]->slot_count == 0 && replace_is_free(replacement)
+                   ? replace_check_removal(replacement)
+                   : CLI_DONE;
+    if (code == CLI_DONE)
+        code = add_plan_nodes(cli, &replacement->address, 1, replacement->old.text, &plan);
     if (code == CLI_DONE) {
         int old = model_find_id(cli->model, &replacement->old),
             new_node = model_find_address(cli->model, &replacement->address);

@@ -267,6 +267,11 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     node_kill(primary);
     node_restart(primary);
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
+    struct node *spare = cluster_add_node(cluster, NULL);
+    cr_expect_eq(slotctl("-p %d --yes replace %d %s", port, port, node_address(spare)), 1, "%s",
+        slotctl_output);
+    cr_expect_null(strstr(node_text(primary, "CLUSTER NODES"), node_id(spare)));
+    node_kill(spare);
     slotctl("-p %d --yes fix", port);
     expect_found(port, "last-copy", "problem", "will delete its keys as soon as it synchronizes");
     const char *advised = scratch_printf("-p %d failover %d --takeover", port, port);
