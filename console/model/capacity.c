@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/model/format.h"
+#include <math.h>
 #include <string.h>
 
 /* --- memory --- */
@@ -20,6 +21,20 @@ enum capacity_room capacity_find_room(const struct model_node *node, int64_t byt
     return capacity_evicts(node, expiring) ? CAPACITY_EVICTS : CAPACITY_REJECTS;
 }
 
+/* How many keys of average size the node would evict, or 0 if that can't be estimated. */
+static int64_t capacity_count_evicted(
+    const struct model_node *node, struct capacity_arrival arrival)
+{
+    const struct model_figures *own = &node->figures;
+    if (arrival.keys <= 0 || own->keys < 0 ||
+        strncmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) != 0)
+        return 0;
+    int64_t excess = finding_counted_memory(node) + arrival.bytes - own->memory_max,
+            bytes = arrival.bytes + (own->keys > 0 && own->dataset > 0 ? own->dataset : 0);
+    return (int64_t)ceil(
+        fmin((double)excess / (double)bytes, 1) * (double)(own->keys + arrival.keys));
+}
+
 enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,
     struct capacity_arrival arrival, struct error *why)
 {
@@ -27,11 +42,15 @@ enum capacity_room capacity_check_arrival(const struct model_node *node, const c
     if (arrival.bytes == 0 || room == CAPACITY_HAS_ROOM)
         return CAPACITY_HAS_ROOM;
     int64_t left = node->figures.memory_max - finding_counted_memory(node);
-    struct format size, rest;
-    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s",
+    int64_t evicted = room == CAPACITY_EVICTS ? capacity_count_evicted(node, arrival) : 0;
+    struct format size, rest, keys;
+    char estimate[60] = "";
+    if (evicted > 0)
+        text_print(estimate, sizeof estimate, " (roughly %s)", format_keys(&keys, evicted));
+    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s%s",
         name, arrival.is_upper_bound ? "up to" : "about", format_bytes(&size, arrival.bytes),
         format_bytes(&rest, left > 0 ? left : 0), arrival.is_upper_bound ? "may" : "will",
-        room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys");
+        room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys", estimate);
     return room;
 }
 

@@ -15,6 +15,7 @@ struct capacity_arrival {
     int64_t bytes;
     bool expiring;       /* some of the keys have an expiry */
     bool is_upper_bound; /* the bytes may be far fewer */
+    int64_t keys;        /* 0: not known */
 };
 /* The room for them. Unless there is enough, sets `why` to a sentence about the node `name`. */
 enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,

@@ -332,17 +332,16 @@ static enum capacity_room plan_build_find_room(
     const struct plan *plan, const struct model *model, int target, struct error *why)
 {
     int index = model_find_id(model, &plan->nodes[target].id);
-    int64_t arriving = 0;
-    bool expiring = false;
+    struct capacity_arrival arrival = { 0 };
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         if (move.step->node != target || move.from == MODEL_NOBODY)
             continue;
-        arriving += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
-        expiring |= model->nodes[move.from]->figures.expires > 0;
+        arrival.bytes += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
+        arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
+        arrival.expiring |= model->nodes[move.from]->figures.expires > 0;
     }
     if (index == MODEL_NOBODY)
         return CAPACITY_HAS_ROOM;
-    struct capacity_arrival arrival = { .bytes = arriving, .expiring = expiring };
     return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
 }
 

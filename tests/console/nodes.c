@@ -474,7 +474,12 @@ static void reshard_warns_of_a_target_that_would_evict(void)
     cr_expect_not(slotctl_printed("maxmemory"), "%s", slotctl_output);
     node_expect(target, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 100kb");
     cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("it will evict keys, which are lost"), "%s", slotctl_output);
+    int64_t keys = node_integer(target, "DBSIZE"); /* none fits */
+    for (int slot = 0; slot < 100; slot++)
+        keys += node_integer(cluster->nodes[0], "CLUSTER COUNTKEYSINSLOT %d", slot);
+    cr_expect(slotctl_printed(scratch_printf(
+                  "it will evict keys, which are lost (roughly %lld key", (long long)keys)),
+        "%s", slotctl_output);
 }
 
 TEST_BOTH(console_nodes, reshard_warns_of_a_target_that_would_evict)
