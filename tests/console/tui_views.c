@@ -506,6 +506,27 @@ Test(tui_views, slots_without_an_owner_get_a_safe_repair_if_their_keys_are_there
     press(terminal, "Enter", "becomes the owner of slots 0-4999");
 }
 
+/* The dashboard has the only connection on which the limit can still be raised. */
+Test(tui_views, a_full_node_is_repaired)
+{
+    enum { LIMIT = 40 };
+    struct cluster *cluster = cluster_start(2, 0, "maxclients %d\n", LIMIT);
+    struct terminal *terminal = open_view(cluster, "1", " OK ");
+    struct client *clients[LIMIT];
+    for (int i = 0; i < LIMIT; i++) {
+        clients[i] = client_open(node_port(cluster->nodes[0]));
+        client_text(clients[i], "PING");
+    }
+    terminal_wait(terminal, SHOW_MS, "maxclients");
+    press(terminal, "Enter", "Repair it: show the plan");
+    press(terminal, "Enter", "set maxclients to 80");
+    terminal_press(terminal, "Enter");
+    wait_until(SHOW_MS,
+        strcmp(node_text(cluster->nodes[0], "CONFIG GET maxclients"), "[maxclients, 80]") == 0);
+    for (int i = 0; i < LIMIT; i++)
+        client_close(clients[i]);
+}
+
 /* Closes the page that is open, and opens that of changes since before the dashboard began. */
 static bool shows_change(struct terminal *terminal, const char *text)
 {
