@@ -352,13 +352,21 @@ static void reshard_moves_all_databases(void)
         for (int key = 0; key < 20; key++) /* slot 0 */
             node_expect(source, "OK", "SET {06S}%d %d", key, database);
     }
-    expect_done("-p %d reshard --to %d --range 0-9 --yes", node_port(source), node_port(target));
-    for (int database = 0; database < DATABASES; database += 3) {
-        node_expect(target, "OK", "SELECT %d", database);
-        for (int key = 0; key < 20; key++)
-            node_expect(target, scratch_printf("%d", database), "GET {06S}%d", key);
+    const char *moves[] = { scratch_printf("reshard --to %d --range 0-9", node_port(target)),
+        scratch_printf("rebalance --weight %d=0", node_port(target)) };
+    for (int i = 0; i < 2; i++) {
+        struct node *owner = i == 0 ? target : source;
+        expect_done("-p %d %s --yes", node_port(source), moves[i]);
+        cr_expect(slotctl_printed("(40 keys") && slotctl_printed("with 40 keys moved"), "%s",
+            slotctl_output);
+        for (int database = 0; database < DATABASES; database += 3) {
+            node_expect(owner, "OK", "SELECT %d", database);
+            for (int key = 0; key < 20; key++)
+                node_expect(owner, scratch_printf("%d", database), "GET {06S}%d", key);
+        }
+        if (i == 0)
+            expect_done("-p %d check", node_port(source));
     }
-    expect_done("-p %d check", node_port(source));
 }
 
 TEST_WITH_VALKEY(reshard_moves_all_databases)
