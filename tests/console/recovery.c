@@ -194,10 +194,25 @@ static bool has_settled(const struct shard *shard)
            node_info_is(shard->primary, "master_link_status", "up");
 }
 
+/* These would restart or reset a node that may have the last copy. */
+static void expect_maintenance_to_be_refused(void)
+{
+    int port = node_port(shards[0].replica);
+    struct node *spare = cluster_add_node(cluster, NULL);
+    const char *lines[] = { "rolling false",
+        scratch_printf("replace %d %s", port, node_address(spare)),
+        scratch_printf("replace %d %s", node_port(shards[0].primary), node_address(spare)) };
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+        cr_expect_eq(
+            slotctl("-p %d --dry-run %s", port, lines[i]), 1, "%s: %s", lines[i], slotctl_output);
+    node_kill(spare);
+}
+
 static void recover(int first, int primaries)
 {
     prepare(first);
     fail(primaries);
+    expect_maintenance_to_be_refused();
     wait_until(60000, follow_all());
     for (int i = 0; i < SHARDS; i++) {
         node_try(shards[i].primary, "ACL SETUSER default +@all");
