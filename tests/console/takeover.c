@@ -125,6 +125,28 @@ Test(console_takeover, an_atomic_move_names_the_replica_that_it_waits_for, CASE_
     expect_move_to_wait_for_replica(0, "atomic", "can't change owner until replica");
 }
 
+/* The target has no replica in the plan. It gains one, which then loses its connection. */
+Test(console_takeover, a_move_waits_for_a_replica_that_was_added_meanwhile, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-replica-validity-factor 0\n");
+    struct node *target = cluster->nodes[1], *replica = cluster_add_node(cluster, NULL);
+    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    slotctl_add_ballast(cluster, 0);
+    cluster_meet_node(cluster, replica);
+    wait_until(20000, cluster_sees(replica, target, "master"));
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes reshard --to %d --range 0 --move-method keys --rate 100",
+            cluster_first_port(cluster), node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(target));
+    wait_until(20000, node_info_is(replica, "master_link_status", "up"));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    wait_until(30000, has_text(output, "until a replica of"));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+}
+
 /* The offset up to which operation 1 has written to its target, or 0. */
 static int64_t recorded_offset(void)
 {
