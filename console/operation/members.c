@@ -144,15 +144,16 @@ static bool members_is_of_cluster(const struct model *model, const struct model_
     return 2 * known > primaries;
 }
 
-/* Whether the node with this view may have keys that no node of the model has. One whose slots all
- * have other owners was forgotten on purpose. */
+/* Whether the node with this view may have keys that no node of the model has. One whose shard's
+ * slots all have other owners was forgotten on purpose. */
 static bool members_is_missed(const struct model *model, const struct model_view *view)
 {
     const struct model_view_node *own = model_view_own(view);
+    struct slot_set slots =
+        model_view_slots(view, node_id_is_set(&own->primary) ? &own->primary : &own->id);
     bool missed = members_is_importing(view);
-    for (size_t r = 0; r < own->range_count; r++)
-        for (unsigned s = own->ranges[r].first; s <= own->ranges[r].last; s++)
-            missed |= model->slots[s].owner == MODEL_NOBODY;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        missed |= slot_set_has(&slots, s) && model->slots[s].owner == MODEL_NOBODY;
     return missed && members_is_of_cluster(model, view);
 }
 

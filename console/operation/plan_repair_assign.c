@@ -15,8 +15,8 @@
 #include <string.h>
 
 static const char plan_repair_rejoin_advice[] =
-    "Start that node if it is down, and rejoin it first with slotctl -h THAT_NODE fix, or with "
-    "CLUSTER MEET if it has also forgotten the others";
+    "Rejoin that node first with slotctl -h THAT_NODE fix, or with CLUSTER MEET if it has also "
+    "forgotten the others. If it is down, run slotctl check on its replicas before you start it";
 
 static int plan_repair_smallest_primary(const struct model *model, const unsigned *more)
 {

@@ -515,6 +515,28 @@ static void forgotten_primary_is_met_again(void)
 
 TEST_BOTH(console_fix, forgotten_primary_is_met_again, LONG_TEST)
 
+/* A Redis replica would copy its primary if that were started again, without any keys. */
+Test(console_fix, forgotten_replica_of_a_dead_primary_is_found, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout 1000\nrepl-diskless-sync-delay 0\n");
+    struct node *dead = cluster->nodes[0], *replica = cluster_replica_of(cluster, dead);
+    const char *ids[] = { node_id(dead), node_id(replica) };
+    int port = node_port(cluster->nodes[1]);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    cluster_fill(cluster, "key:", 900);
+    slotctl_wait_clean(cluster);
+    wait_until(20000, node_in_sync(replica, dead));
+    node_kill(dead);
+    for (int i = 0; i < 2 * cluster->count; i++)
+        if (node_runs(cluster->nodes[i / 2]) && cluster->nodes[i / 2] != replica)
+            node_expect(cluster->nodes[i / 2], "OK", "CLUSTER FORGET %s", ids[i % 2]);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed(scratch_printf("let %d take over", node_port(replica))), "%s",
+        slotctl_output);
+}
+
 /* It has no slots yet, so the cluster of the others looks complete. */
 static void forgotten_target_of_a_move_is_met_again(void)
 {
