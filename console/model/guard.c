@@ -241,8 +241,10 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
-               lost ? "doesn't answer. Recover the primary first"
-                    : "is still loading its data. Wait until it has finished");
+               !lost ? "is still loading its data. Wait until it has finished"
+               : model_node_responds(model->nodes[primary])
+                   ? "is cut off. Repair the network first"
+                   : "doesn't answer. Recover the primary first");
 }
 
 /* INFO has only the number of function libraries, not their names. */

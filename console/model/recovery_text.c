@@ -411,6 +411,10 @@ static void recovery_advise_start(const struct model *model, int primary,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
             "come back empty",
             recovery_describe_start(model, recovery->lost_replica).text, name.text);
+    else if (model_node_responds(model->nodes[recovery->lost_replica]) &&
+             recovery->disk != RECOVERY_DISK_FULL)
+        text_print(text, size, "%s. After that, run slotctl check again, before you start %s",
+            recovery_describe_start(model, recovery->lost_replica).text, name.text);
     else if (recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
             "find out whether %s or %s has the newest data on disk; slotctl can't tell. Start that "
