@@ -89,6 +89,16 @@ static void findings_add_deadline(struct finding *finding, const struct model_no
             finding->name);
 }
 
+/* Another last copy that has more than this one and can take over; or MODEL_NOBODY. */
+static int findings_find_better_copy(const struct model *model, int primary, int replica)
+{
+    int best = recovery_find(model, primary, MODEL_NOBODY).replica;
+    return best != MODEL_NOBODY && recovery_is_last_copy(model, best) &&
+                   recovery_has_more(model, primary, best, replica)
+               ? best
+               : MODEL_NOBODY;
+}
+
 /* The primary has come back without its data, and something keeps the replica from syncing with it.
  * Repairing the connection would delete the keys. */
 static void findings_find_last_copy(
@@ -97,8 +107,9 @@ static void findings_find_last_copy(
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!recovery_is_last_copy(model, i))
             continue;
-        const struct model_node *primary =
-            model->nodes[model_find_id(model, &model->nodes[i]->primary)];
+        int index = model_find_id(model, &model->nodes[i]->primary),
+            better = findings_find_better_copy(model, index, i);
+        const struct model_node *primary = model->nodes[index];
         struct finding *finding = finding_add(findings, row, model, i,
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
@@ -107,8 +118,7 @@ static void findings_find_last_copy(
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
-                "restore FILE --missing. Then restart %s, so that slotctl no longer protects its "
-                "keys",
+                "restore FILE --missing. Then restart %s, and let it synchronize",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
                 finding->name, finding_command(model, primary).text, finding->name);
             findings_add_deadline(finding, model->nodes[i]);
@@ -118,6 +128,12 @@ static void findings_find_last_copy(
             finding_advise(finding, "before you repair its network connection, %s",
                 recovery_backup_describe_memory(model, i).text);
             findings_add_deadline(finding, model->nodes[i]);
+            continue;
+        }
+        if (better != MODEL_NOBODY) {
+            finding_advise(finding,
+                "follow the advice for replica %s first, which has more of the shard's data",
+                finding_node_name(model, better).text);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
@@ -137,9 +153,11 @@ static void findings_find_last_copy(
                 primary->address.ip, primary->address.port);
         }
         finding_advise(finding,
-            "%s%sunless clients have deleted these keys, %slet %s take over before you repair its "
+            "%s%s%sunless clients have deleted these keys, %slet %s take over before you repair "
+            "its "
             "connection: %s failover %s --takeover%s",
-            room.text, room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
+            recovery_advise_on_siblings(model, index, i).text, room.text,
+            room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);
         findings_add_deadline(finding, model->nodes[i]);
     }

@@ -212,10 +212,13 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     enum model_aof aof = model->nodes[node]->figures.aof;
     bool is_copied =
         disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
-    if (model_node_responds(model->nodes[node])) {
+    if (model_node_is_lost(model->nodes[node]) && model_node_responds(model->nodes[node])) {
         text_print(text.text, sizeof text.text,
-            "make sure that the other nodes can connect to the cluster bus port of %s, without "
-            "restarting it",
+            model_node_is_loading(model->nodes[node])
+                ? "wait until %s has loaded its data"
+                : "make sure that the other nodes can connect to the cluster bus port of %s, "
+                  "without "
+                  "restarting it",
             finding_node_name(model, node).text);
         return text;
     }
@@ -526,6 +529,18 @@ static struct finding_text recovery_advise_on_unreachable(
             "If you can, get it to answer again, and repeat slotctl check. Otherwise, ",
             recovery_name_nodes(model, nodes, count).text);
     return text;
+}
+
+struct recovery_backup recovery_advise_on_siblings(
+    const struct model *model, int primary, int replica)
+{
+    struct recovery recovery = recovery_find(model, primary, replica);
+    struct recovery_backup steps = { "" }, backup = recovery_backup_describe(
+                                               model, recovery.others, recovery.other_count);
+    if (backup.text[0] != '\0')
+        text_print(steps.text, sizeof steps.text, "%s%s. Then, ",
+            recovery_advise_on_unreachable(model, primary, &recovery).text, backup.text);
+    return steps;
 }
 
 /* A node that the advice depends on, and that is still starting; or MODEL_NOBODY. */

@@ -2,7 +2,7 @@
 #ifndef CONSOLE_MODEL_RECOVERY_TEXT_H
 #define CONSOLE_MODEL_RECOVERY_TEXT_H
 
-#include "console/model/recovery.h"
+#include "console/model/recovery_backup.h"
 
 /* What a replica that is the last copy has, and what its primary has, in a sentence. */
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
@@ -36,6 +36,10 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
  * over. */
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
+/* The backups of other nodes that precede the takeover by a last copy, ending in "Then, ". Empty:
+ * none is needed. */
+struct recovery_backup recovery_advise_on_siblings(
+    const struct model *model, int primary, int replica);
 /* Sets the advice for a node without slots that accepts connections, but doesn't answer. */
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index);
 /* For a lost primary whose shard depends on a node that hangs, which may be that primary. */

@@ -29,6 +29,13 @@ TestSuite(console_recovery, .init = setup, .fini = teardown);
 
 enum { ALL = 5461, OLD = 3000, FILE_KEYS = 4000 };
 
+static void expect_advice(const char *kind, const char *part)
+{
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, kind)->advice;
+    cr_expect_not_null(strstr(advice, part), "%s", advice);
+}
+
 /* --- the table --- */
 
 /* 7005 is the only replica of 7001 that answers. */
@@ -664,6 +671,21 @@ Test(console_recovery, a_connection_to_a_restarted_primary_protects_no_keys)
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "last-copy")->advice;
     cr_expect(strstr(advice, "run SAVE on 7005") && !strstr(advice, "take over"), "%s", advice);
+}
+
+Test(console_recovery, the_better_of_two_last_copies_takes_over)
+{
+    for (int r = 0; r < 2; r++)
+        fake_cluster_say(model, 7004 + r,
+            scratch_printf(
+                "role:slave\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:%d\r\n"
+                "master_replid:old\r\nslave_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n",
+                900 - 100 * r, 99 + r, 307 + r));
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    expect_advice("last-copy", "follow the advice for replica 7005");
+    fake_cluster_set_saving(model, 7005, "", "yes");
+    fake_cluster_silence(model, 7005);
+    expect_advice("last-copy", "copy the files of 7005");
 }
 
 Test(console_recovery, an_isolated_node_with_newer_writes_is_saved_and_not_removed)
@@ -1491,13 +1513,6 @@ Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
     lose(servers[1], &disks[2], &copies[0], 2, false);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect(is_backed_up(advice, 7005), "%s", advice);
-}
-
-static void expect_advice(const char *kind, const char *part)
-{
-    fake_cluster_update(model);
-    const char *advice = fake_cluster_finding(model, kind)->advice;
-    cr_expect_not_null(strstr(advice, part), "%s", advice);
 }
 
 Test(console_recovery, the_files_of_a_replica_are_copied_if_its_primary_may_lack_its_keys)
