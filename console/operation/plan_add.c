@@ -29,14 +29,16 @@ static int plan_add_choose_entry(
     return entry;
 }
 
-/* A former primary that is still down stands for its successor, as a replica does for its
- * primary. */
+/* A replica stands for its primary, and a former primary for its successor. */
 static int plan_add_find_primary(const struct model *model, int to)
 {
-    const struct model_node *node = model->nodes[to];
-    bool is_replaced = !node->replica && node->slot_count == 0 && model_node_is_lost(node) &&
+    int primary = plan_primary_of(model, to);
+    if (primary == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    const struct model_node *node = model->nodes[primary];
+    bool is_replaced = node->slot_count == 0 && (node->replica || model_node_is_lost(node)) &&
                        node->shard >= 0 && model->shards[node->shard].primary != MODEL_NOBODY;
-    return is_replaced ? model->shards[node->shard].primary : plan_primary_of(model, to);
+    return is_replaced ? model->shards[node->shard].primary : primary;
 }
 
 static bool plan_add_check_primary(const struct model *model, int primary, struct error *error)

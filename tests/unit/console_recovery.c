@@ -708,6 +708,23 @@ Test(console_recovery, an_isolated_node_with_newer_writes_is_saved_and_not_remov
         plan_remove(model, request.node, false, &plan, &error), &error, "may have writes");
 }
 
+Test(console_recovery, a_replica_of_a_replaced_primary_stands_for_the_successor)
+{
+    struct plan plan;
+    struct error error;
+    int spare = fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    struct address address = model->nodes[spare]->address;
+    fake_cluster_silence(model, 7001);
+    fake_cluster_update(model);
+    struct model_node *former = model->nodes[fake_cluster_find(model, 7001)];
+    former->slot_count = 0;
+    model->shards[former->shard].primary = fake_cluster_find(model, 7004);
+    cr_assert(plan_add(model, &address, 1, fake_cluster_find(model, 7005), &plan, &error), "%s",
+        error.text);
+    cr_expect_eq(plan.nodes[1].address.port, 7004);
+    plan_free(&plan);
+}
+
 Test(console_recovery, an_isolated_replica_of_a_dead_primary_has_its_keys_in_memory)
 {
     lose(servers[1], &disks[0], &copies[0], 1, true);
