@@ -400,6 +400,21 @@ static void lost_sessions_are_reported(void)
 TEST_BOTH(console_recovery, lost_sessions_are_reported, CASE_TEST)
 
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
+Test(console_recovery, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[0]));
+    cluster_fill(cluster, "k", KEYS);
+    cr_assert_eq(slotctl("%s --yes reshard --to %d --range 0-99", options, node_port(target)), 0,
+        "%s", slotctl_output);
+    const char *keys = scratch_printf("%lld keys", (long long)node_integer(target, "DBSIZE"));
+    node_kill(target);
+    node_restart(target);
+    cr_expect(wait_for(20000, slotctl_finds(options, "keys-lost", "warning", keys)), "%s",
+        slotctl_output);
+}
+
 Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
 {
     cluster = cluster_start(3, 0, "cluster-node-timeout 1000\n");
