@@ -463,7 +463,10 @@ static int operation_about_find_heir(const struct model *model, const json_t *ab
             (!answers || model->nodes[heir]->slot_count > model->nodes[node]->slot_count))
             return heir;
     }
-    return node;
+    bool is_replaced = node != MODEL_NOBODY && !answers && model->nodes[node]->slot_count == 0 &&
+                       model->nodes[node]->shard >= 0;
+    int successor = is_replaced ? model->shards[model->nodes[node]->shard].primary : MODEL_NOBODY;
+    return successor != MODEL_NOBODY ? successor : node; /* it may have joined after the plan */
 }
 
 /* The primary of the shard that the node with this ID is in now. */
