@@ -563,8 +563,8 @@ static bool plan_build_check_lost_followers(const struct plan *plan, const struc
     return true;
 }
 
-/* A replica of Redis or Valkey that can't read the data of its new primary can still be elected,
- * without any of its keys. A node gets a new primary if its shard loses its last slot, or if the
+/* A replica of Redis or Valkey can be elected before it has the data of its new primary, or if it
+ * can't read that data. A node gets a new primary if its shard loses its last slot, or if the
  * target is a new primary without replicas. If an emptied primary becomes a replica, its replicas
  * follow it, whatever their own configuration. */
 static bool plan_build_check_followers(struct plan *plan, const struct model *model,
@@ -577,6 +577,7 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
     struct client_command slotctl = finding_command(model, target);
     bool empties = plan->nodes[move->step->peer].slots_after == 0;
     bool attracts = target->slot_count == 0 && model_best_replica(model, target) == MODEL_NOBODY;
+    int follower = MODEL_NOBODY;
     if (!plan_build_check_lost_followers(plan, model, move, error))
         return false;
     for (int n = 0; n < (int)model->node_count; n++) {
@@ -587,6 +588,7 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
                 : attracts && plan_build_may_migrate(node) && plan_build_is_spare(model, node);
         if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target))
             continue;
+        follower = follower == MODEL_NOBODY || node->replica ? n : follower;
         bool reads = model_node_reads(node, target);
         if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION] &&
             !model_version_adapts_sync(target->figures.version, node->figures.version))
@@ -604,6 +606,13 @@ static bool plan_build_check_followers(struct plan *plan, const struct model *mo
                 finding_node_name(model, n).text, finding_node_name(model, to).text, risk,
                 slotctl.text, advice);
     }
+    if (follower != MODEL_NOBODY && strstr(plan->notes, advice) == NULL)
+        plan_note(plan,
+            "warning: %s may become a replica in another shard. If its new primary fails during "
+            "the "
+            "full sync, it could be elected, and that shard would lose its keys. To prevent that, "
+            "first run %s %s",
+            finding_node_name(model, follower).text, slotctl.text, advice);
     return true;
 }
 
