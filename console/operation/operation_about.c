@@ -443,6 +443,26 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
+/* The target of a move may be replaced by a replica that has joined since the plan was made. Any
+ * other lost node stands for itself: an operation may remove or promote it. */
+static int operation_about_find_successor(const struct model *model, const json_t *about, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    size_t i;
+    json_t *step;
+    if (node->replica || node->slot_count > 0 || node->shard < 0 ||
+        model->shards[node->shard].primary == MODEL_NOBODY)
+        return index;
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *name = json_string_value(json_object_get(step, "step"));
+        if (name != NULL && strcmp(name, "move") == 0 &&
+            operation_about_find(model, json_string_value(json_object_get(step, "node"))) == index)
+            return model->shards[node->shard].primary;
+    }
+    return index;
+}
+
 /* The node, or the replica that has taken over from it. A primary that was replaced during a
  * reshard can still be one when it is back: it hasn't heard of the failover yet, or it keeps the
  * slots that it took last. In that case its successor has more slots. */
@@ -463,10 +483,8 @@ static int operation_about_find_heir(const struct model *model, const json_t *ab
             (!answers || model->nodes[heir]->slot_count > model->nodes[node]->slot_count))
             return heir;
     }
-    bool is_replaced = node != MODEL_NOBODY && !answers && model->nodes[node]->slot_count == 0 &&
-                       model->nodes[node]->shard >= 0;
-    int successor = is_replaced ? model->shards[model->nodes[node]->shard].primary : MODEL_NOBODY;
-    return successor != MODEL_NOBODY ? successor : node; /* it may have joined after the plan */
+    return node != MODEL_NOBODY && !answers ? operation_about_find_successor(model, about, node)
+                                            : node;
 }
 
 /* The primary of the shard that the node with this ID is in now. */

@@ -5,6 +5,7 @@
 #include "console/model/build.h"
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
+#include "console/operation/operation_about.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/choice.h"
 #include "tests/support/expect_plan.h"
@@ -723,6 +724,26 @@ Test(console_recovery, a_replica_of_a_replaced_primary_stands_for_the_successor)
         error.text);
     cr_expect_eq(plan.nodes[1].address.port, 7004);
     plan_free(&plan);
+}
+
+Test(console_recovery, only_a_move_is_resumed_with_the_successor_of_a_lost_node)
+{
+    const char *id = fake_cluster_id(0);
+    fake_cluster_silence(model, 7001);
+    fake_cluster_update(model);
+    struct model_node *former = model->nodes[fake_cluster_find(model, 7001)];
+    former->slot_count = 0;
+    model->shards[former->shard].primary = fake_cluster_find(model, 7004);
+    for (int moves = 0; moves < 2; moves++) {
+        json_t *about = operation_about_command("test", "", json_pack("[s]", id), json_array(),
+            json_pack("[s]", id),
+            json_pack("[{s:s,s:s}]", "step", moves ? "move" : "forget", "node", id));
+        json_t *commands = operation_about_commands(about, false, model);
+        cr_expect_str_eq(
+            json_string_value(json_array_get(commands, 0)), fake_cluster_id(moves ? 3 : 0));
+        json_decref(commands);
+        json_decref(about);
+    }
 }
 
 Test(console_recovery, an_isolated_replica_of_a_dead_primary_has_its_keys_in_memory)
