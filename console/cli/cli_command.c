@@ -7,6 +7,7 @@
 #include "console/client/node.h"
 #include "console/client/resolve.h"
 #include "console/client/seeds.h"
+#include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/members.h"
@@ -199,6 +200,18 @@ struct model *cli_model(struct cli *cli)
     members_remember(cli->model);
     last_seen_update(cli->model, cli->command->reports_losses);
     return cli->model;
+}
+
+static bool cli_has_compared_keys(void *context)
+{
+    return !lost_keys_are_in_doubt(context);
+}
+
+void cli_remember_losses(struct cli *cli)
+{
+    enum { LIMIT_MS = 15000 };
+    client_run_until(cli->client, cli_has_compared_keys, cli->model, LIMIT_MS);
+    last_seen_update(cli->model, false);
 }
 
 static bool cli_has_no_dangerous_claim(void *context)

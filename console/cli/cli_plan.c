@@ -12,7 +12,6 @@
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
-#include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/step_move_others.h"
@@ -224,12 +223,12 @@ static void cli_plan_unwatch_signals(struct event *signals[PLAN_SIGNALS])
 }
 
 /* A later run of slotctl compares a shard's keys only if it has seen the shard with its slots. */
-static void cli_plan_remember_slots(struct model *model, const struct plan *plan)
+static void cli_plan_remember_slots(struct cli *cli, const struct plan *plan)
 {
     struct error ignored;
     if ((plan_find_step(plan, PLAN_MOVE) != NULL || plan_find_step(plan, PLAN_CLAIM) != NULL) &&
-        model_poll_refresh(model, &ignored))
-        last_seen_update(model, false);
+        model_poll_refresh(cli->model, &ignored))
+        cli_remember_losses(cli);
 }
 
 static int cli_plan_operate(struct cli *cli, const struct plan *plan)
@@ -255,7 +254,7 @@ static int cli_plan_operate(struct cli *cli, const struct plan *plan)
     int code = cli_plan_report(&run);
     cli_set(cli, "events", run.events);
     operation_free(run.operation);
-    cli_plan_remember_slots(model, plan);
+    cli_plan_remember_slots(cli, plan);
     return code;
 }
 

@@ -17,11 +17,9 @@
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
-#include "console/model/lost_keys.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
-#include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
@@ -318,25 +316,15 @@ static bool rolling_needs_sync(const struct rolling *rolling)
                rolling_sync_is_needed(rolling->cli->model, id));
 }
 
-static bool rolling_has_compared_keys(void *context)
-{
-    return !lost_keys_are_in_doubt(context);
-}
-
 /* A primary may crash while its only replica is being restarted. Further restarts could then
  * overwrite the files that still have its keys. */
 static int rolling_check_losses(struct cli *cli, int64_t since)
 {
-    enum { LIMIT_MS = 15000 };
     const struct model_log *log = &cli->model->log;
-    client_run_until(cli->client, rolling_has_compared_keys, cli->model, LIMIT_MS);
-    for (unsigned i = 0; i < log->loss_count; i++) {
-        if (log->losses[i].wall < since)
-            continue;
-        struct model_event loss = log->losses[i];
-        last_seen_update(cli->model, false); /* so that `check` reports it */
-        return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", loss.text);
-    }
+    cli_remember_losses(cli);
+    for (unsigned i = 0; i < log->loss_count; i++)
+        if (log->losses[i].wall >= since)
+            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
     return CLI_DONE;
 }
 
