@@ -50,7 +50,7 @@ static bool members_is_importing(const struct model_view *view)
 static bool members_may_matter(const struct model *model, const json_t *member)
 {
     return members_today() - json_integer_value(json_object_get(member, "day")) <= DAYS_KEPT &&
-           (model->covered < SLOT_COUNT || model->open > 0 ||
+           (model->served < SLOT_COUNT || model->open > 0 ||
                json_is_true(json_object_get(member, "importing")));
 }
 
@@ -152,8 +152,11 @@ static bool members_is_missed(const struct model *model, const struct model_view
     struct slot_set slots =
         model_view_slots(view, node_id_is_set(&own->primary) ? &own->primary : &own->id);
     bool missed = members_is_importing(view);
+    int primary =
+        node_id_is_set(&own->primary) ? model_find_id(model, &own->primary) : MODEL_NOBODY;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        missed |= slot_set_has(&slots, s) && model->slots[s].owner == MODEL_NOBODY;
+        missed |= slot_set_has(&slots, s) && !model->slots[s].served &&
+                  (model->slots[s].owner == MODEL_NOBODY || model->slots[s].owner == primary);
     return missed && members_is_of_cluster(model, view);
 }
 
@@ -240,7 +243,7 @@ bool members_search_end(struct members_search *search)
         if (question->answer == MEMBERS_MISSED)
             found |= model_add_seed(model, client_node_address(question->node));
         else if (question->answer == MEMBERS_GONE ||
-                 (model->covered == SLOT_COUNT && members_search_is_done(search)))
+                 (model->served == SLOT_COUNT && members_search_is_done(search)))
             json_object_del(entry, question->id.text);
         client_node_free(question->node);
     }

@@ -516,7 +516,7 @@ static void forgotten_primary_is_met_again(void)
 TEST_BOTH(console_fix, forgotten_primary_is_met_again, LONG_TEST)
 
 /* A Redis replica would copy its primary if that were started again, without any keys. */
-Test(console_fix, forgotten_replica_of_a_dead_primary_is_found, LONG_TEST)
+static void expect_forgotten_replica_to_be_found(bool with_primary)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster =
@@ -530,11 +530,22 @@ Test(console_fix, forgotten_replica_of_a_dead_primary_is_found, LONG_TEST)
     wait_until(20000, node_in_sync(replica, dead));
     node_kill(dead);
     for (int i = 0; i < 2 * cluster->count; i++)
-        if (node_runs(cluster->nodes[i / 2]) && cluster->nodes[i / 2] != replica)
+        if (node_runs(cluster->nodes[i / 2]) && cluster->nodes[i / 2] != replica &&
+            (with_primary || i % 2 == 1))
             node_expect(cluster->nodes[i / 2], "OK", "CLUSTER FORGET %s", ids[i % 2]);
     slotctl("-p %d check", port);
     cr_expect(slotctl_printed(scratch_printf("let %d take over", node_port(replica))), "%s",
         slotctl_output);
+}
+
+Test(console_fix, forgotten_replica_of_a_dead_primary_is_found, LONG_TEST)
+{
+    expect_forgotten_replica_to_be_found(false);
+}
+
+Test(console_fix, forgotten_replica_of_a_forgotten_primary_is_found, LONG_TEST)
+{
+    expect_forgotten_replica_to_be_found(true);
 }
 
 /* It has no slots yet, so the cluster of the others looks complete. */
