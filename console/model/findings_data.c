@@ -89,14 +89,20 @@ static void findings_add_deadline(struct finding *finding, const struct model_no
             finding->name);
 }
 
-/* Another last copy that has more than this one and can take over; or MODEL_NOBODY. */
-static int findings_find_better_copy(const struct model *model, int primary, int replica)
+/* Of the primary's last copies, the one to deal with first. must_be_connected: it is to take over,
+ * so the other nodes must reach it. MODEL_NOBODY: there is none. */
+static int findings_find_best_copy(const struct model *model, int primary, bool must_be_connected)
 {
     int best = recovery_find(model, primary, MODEL_NOBODY).replica;
-    return best != MODEL_NOBODY && recovery_is_last_copy(model, best) &&
-                   recovery_has_more(model, primary, best, replica)
-               ? best
-               : MODEL_NOBODY;
+    if (best != MODEL_NOBODY && !recovery_is_last_copy(model, best))
+        best = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
+            recovery_is_last_copy(model, i) &&
+            !(must_be_connected && model_node_is_lost(model->nodes[i])) &&
+            (best == MODEL_NOBODY || recovery_has_more(model, primary, i, best)))
+            best = i;
+    return best;
 }
 
 /* The primary has come back without its data, and something keeps the replica from syncing with it.
@@ -107,14 +113,23 @@ static void findings_find_last_copy(
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!recovery_is_last_copy(model, i))
             continue;
-        int index = model_find_id(model, &model->nodes[i]->primary),
-            better = findings_find_better_copy(model, index, i);
+        int index = model_find_id(model, &model->nodes[i]->primary);
         const struct model_node *primary = model->nodes[index];
         struct finding *finding = finding_add(findings, row, model, i,
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
-        if (primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i])) {
+        bool is_refilled =
+            primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i]);
+        int best = findings_find_best_copy(model, index, !is_refilled);
+        if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {
+            finding_advise(finding,
+                "first follow the advice for replica %s, which has at least as much of the shard's "
+                "data, and then run slotctl check again",
+                finding_node_name(model, best).text);
+            continue;
+        }
+        if (is_refilled) {
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
@@ -128,12 +143,6 @@ static void findings_find_last_copy(
             finding_advise(finding, "before you repair its network connection, %s",
                 recovery_backup_describe_memory(model, i).text);
             findings_add_deadline(finding, model->nodes[i]);
-            continue;
-        }
-        if (better != MODEL_NOBODY) {
-            finding_advise(finding,
-                "follow the advice for replica %s first, which has more of the shard's data",
-                finding_node_name(model, better).text);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
