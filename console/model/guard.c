@@ -612,6 +612,14 @@ static bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
+    if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
+        return error_set(error,
+            "%s still follows %s, which has been replaced, so a takeover would lose all writes "
+            "since then. "
+            "See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
+            "--accept-loss",
+            finding_node_name(model, request->node).text, finding_node_name(model, primary).text,
+            finding_node_name(model, request->node).text);
     if (!guard_check_json(model, request->node, primary, error))
         return false;
     if (guard_can_move_strays(model, primary) &&

@@ -183,6 +183,11 @@ static bool recovery_is_behind(
     if (replica->figures.link_up &&
         (!model_node_is_lost(primary) || replica->figures.link_idle <= 0))
         return !model_node_is_lost(primary) && recovery_is_far_behind(primary, replica);
+    if (finding_has_figures(primary) &&
+        strcmp(primary->figures.replid2, replica->figures.replid) == 0 &&
+        primary->figures.second_offset > replica->figures.offset &&
+        primary->figures.offset > replica->figures.offset + PING_BYTES)
+        return true; /* it hasn't been connected since its sibling took over */
     if (primary->figures_at == 0 &&
         model_shards_offset(model, &primary->id) > replica->figures.offset + PING_BYTES)
         return true;
@@ -384,8 +389,7 @@ bool recovery_risks_sync(const struct model *model, int replica)
            recovery_awaits_loading_primary(model, replica);
 }
 
-/* Whether the replica follows a primary that another node has replaced. */
-static bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)
+bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)
 {
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count > 0)

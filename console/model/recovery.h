@@ -117,6 +117,8 @@ bool recovery_is_last_copy(const struct model *model, int replica);
  * offsets don't show that the primary has all its writes. Unlike a last copy, it may also be the
  * outdated one of the two, so this is a reason to save its keys, but not to promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
+/* Whether the replica follows a primary that another node has replaced. */
+bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);
 /* Whether a node without slots answers, is cut off from the others or still follows a primary that
  * has been replaced, and may have writes that no running primary has. It deletes them when it
  * rejoins its shard. */

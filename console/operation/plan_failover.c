@@ -173,8 +173,15 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "it is safer to %s", first.text);
         }
         plan->steps[0].copy = (int)recovery.copy;
-        plan->steps[0].accepts_loss = accepts_loss && (endangers || recovery.lost_has_more ||
-                                                          recovery.evicts || recovery.strays > 0);
+        bool is_replaced = recovery_has_missed_failover(model, model->nodes[replica]);
+        if (is_replaced) {
+            plan_add_loss(plan, "All writes since the last failover will be lost.");
+            plan_note(plan, "%s has already been replaced, and all writes since then are lost",
+                plan->nodes[from].name);
+        }
+        plan->steps[0].accepts_loss =
+            accepts_loss && (endangers || is_replaced || recovery.lost_has_more ||
+                                recovery.evicts || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
@@ -195,7 +202,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "%s", recovery_describe_strays(model, &recovery).text);
         if (capacity_to_evict(model->nodes[replica]) > 0)
             plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
-        else if (!model_node_is_lost(model->nodes[primary]) &&
+        else if (!model_node_is_lost(model->nodes[primary]) && !is_replaced &&
                  !recovery_risks_sync(model, replica) && risk.text[0] == '\0' &&
                  !model_node_has_disk_error(model->nodes[replica]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",

@@ -771,6 +771,19 @@ Test(console_recovery, a_replica_that_still_follows_a_replaced_primary_is_not_re
     model->nodes[fake_cluster_find(model, 7001)]->slot_count = 0;
     expect_plan_refused(
         plan_remove(model, replica, false, &plan, &error), &error, "may have writes");
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        &error, "has been replaced");
+}
+
+Test(console_recovery, a_replica_that_has_not_followed_its_sibling_is_outdated)
+{
+    set_replica(307, "master_replid:old\r\nmaster_link_down_since_seconds:1");
+    fake_cluster_say(model, 7001,
+        "master_replid:new\r\nmaster_replid2:old\r\nsecond_repl_offset:100\r\n"
+        "master_repl_offset:5000\r\nuptime_in_seconds:900\r\ndb0:keys=407,expires=0\r\n");
+    fake_cluster_update(model);
+    cr_expect(recovery_find(model, fake_cluster_find(model, 7001), fake_cluster_find(model, 7005))
+                  .needs_consent);
 }
 
 Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
