@@ -87,6 +87,16 @@ bool plan_repair_meet(const struct repair *repair)
         return error_set(repair->error, "the node doesn't answer");
     if (plan_repair_has_second_owner(repair))
         return false;
+    int primary = plan_primary_of(model, stranger);
+    if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 &&
+        model_node_is_lost(model->nodes[primary]) &&
+        (model_is_forgotten(model, stranger) ||
+            recovery_find(model, primary, stranger).copy != RECOVERY_FULL_COPY))
+        return error_set(repair->error,
+            "once the other nodes know %s, they could elect it, whatever data it has. First "
+            "recover its primary %s, "
+            "as slotctl check advises",
+            finding_node_name(model, stranger).text, finding_node_name(model, primary).text);
     int node = plan_add_node(repair->plan, model, stranger);
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != stranger && model->nodes[i]->member && !model_node_is_lost(model->nodes[i]) &&

@@ -536,6 +536,8 @@ static void expect_forgotten_replica_to_be_found(bool with_primary)
     slotctl("-p %d check", port);
     cr_expect(slotctl_printed(scratch_printf("let %d take over", node_port(replica))), "%s",
         slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix node-forgotten", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("they could elect it"), "%s", slotctl_output);
 }
 
 Test(console_fix, forgotten_replica_of_a_dead_primary_is_found, LONG_TEST)
