@@ -124,18 +124,19 @@ static void findings_find_last_copy(
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {
             finding_advise(finding,
-                "first follow the advice for replica %s, which has at least as much of the shard's "
-                "data, and then run slotctl check again",
+                "first %s. Then follow the advice for replica %s, and run slotctl check again",
+                recovery_backup_describe_memory(model, i).text,
                 finding_node_name(model, best).text);
             continue;
         }
         if (is_refilled) {
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
-                "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
+                "repair the connection, %srun SAVE on %s, and add the keys of its RDB file: %s "
                 "restore FILE --missing. Then restart %s, and let it synchronize",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
-                finding->name, finding_command(model, primary).text, finding->name);
+                recovery_advise_on_siblings(model, index, i).text, finding->name,
+                finding_command(model, primary).text, finding->name);
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }

@@ -689,6 +689,7 @@ Test(console_recovery, the_better_of_two_last_copies_takes_over)
         "master_replid:new\r\nuptime_in_seconds:15\r\nrdb_last_load_keys_loaded:0\r\ndb0:keys=1,"
         "expires=0\r\n");
     expect_advice("last-copy", "follow the advice for replica 7005"); /* before a restore, too */
+    expect_advice("last-copy", "first run SAVE on 7004"); /* its history may be another one */
     fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
     fake_cluster_set_saving(model, 7005, "", "yes");
     fake_cluster_silence(model, 7005);
