@@ -556,7 +556,7 @@ static bool plan_build_check_lost_followers(const struct plan *plan, const struc
             return error_set(error,
                 "%s (probably %s) is down, and could become a replica of %s (%s) when it returns. "
                 "It may be unable to read that node's data, and could then be elected without any "
-                "keys. Start it first, or run %s remove %s",
+                "keys. Bring it back as slotctl check advises, or run %s remove %s",
                 finding_node_name(model, n).text, version, finding_node_name(model, move->to).text,
                 target->figures.version, finding_command(model, target).text, node->id.text);
     }

@@ -188,7 +188,8 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     if (!recovery->has_votes)
         return error_set(rejoin->error,
             "replica %s may have newer keys than %s, but too few primaries can vote for it. "
-            "Start those that are down, or run slotctl failover %s --takeover; then repeat this "
+            "Recover the others as slotctl check advises, or run slotctl failover %s --takeover; "
+            "then repeat this "
             "command",
             replica.text, finding_node_name(model, rejoin->node).text, replica.text);
     if (!plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
