@@ -85,6 +85,19 @@ static json_t *operation_about_buffer(struct buffer *text)
     return json;
 }
 
+/* By primary, its first or last slot, unless the operation works on both. */
+static json_t *operation_about_kept_slots(const struct plan *plan, const struct slot_set *moving)
+{
+    json_t *kept = json_object();
+    for (size_t i = 0; i < plan->node_count; i++) {
+        const struct plan_node *node = &plan->nodes[i];
+        unsigned slot = slot_set_has(moving, node->first_slot) ? node->last_slot : node->first_slot;
+        if (node->slots_before > 0 && !slot_set_has(moving, slot))
+            json_object_set_new(kept, node->id.text, json_integer(slot));
+    }
+    return kept;
+}
+
 static void operation_about_add_work(json_t *about, const struct plan *plan)
 {
     json_t *changes = json_array(), *uses = json_array(), *nodes = json_object();
@@ -111,6 +124,7 @@ static void operation_about_add_work(json_t *about, const struct plan *plan)
     json_object_set_new(about, "changes", changes);
     json_object_set_new(about, "uses", uses);
     json_object_set_new(about, "nodes", nodes);
+    json_object_set_new(about, "keeps", operation_about_kept_slots(plan, &slots));
 }
 
 /* --- the commands --- */
@@ -443,21 +457,42 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
-/* The target of a move may be replaced by a replica that has joined since the plan was made. Any
- * other lost node stands for itself: an operation may remove or promote it. */
+/* Whether a former replica of the node with this ID has become the primary of another shard. */
+static bool operation_about_leads_other_shard(
+    const struct model *model, const json_t *about, const char *id, int replica)
+{
+    const char *primary;
+    json_t *slot;
+    json_object_foreach(json_object_get(about, "keeps"), primary, slot)
+    {
+        json_int_t number = json_integer_value(slot);
+        if (strcmp(primary, id) != 0 && number >= 0 && number < SLOT_COUNT &&
+            model->slots[number].owner == replica)
+            return true;
+    }
+    return false;
+}
+
+/* Either end of a move may be replaced by a replica that has joined since the plan was made. Any
+ * other lost node stands for itself: an operation may remove or promote it. So does a source that
+ * may have given away its last slot, and joined another shard. */
 static int operation_about_find_successor(const struct model *model, const json_t *about, int index)
 {
     const struct model_node *node = model->nodes[index];
     size_t i;
     json_t *step;
     if (node->replica || node->slot_count > 0 || node->shard < 0 ||
-        model->shards[node->shard].primary == MODEL_NOBODY)
+        model->shards[node->shard].primary == MODEL_NOBODY ||
+        json_object_get(json_object_get(about, "empties"), node->id.text) != NULL)
         return index;
     json_array_foreach(json_object_get(about, "steps"), i, step)
     {
         const char *name = json_string_value(json_object_get(step, "step"));
         if (name != NULL && strcmp(name, "move") == 0 &&
-            operation_about_find(model, json_string_value(json_object_get(step, "node"))) == index)
+            (operation_about_find(model, json_string_value(json_object_get(step, "node"))) ==
+                    index ||
+                operation_about_find(model, json_string_value(json_object_get(step, "peer"))) ==
+                    index))
             return model->shards[node->shard].primary;
     }
     return index;
@@ -480,6 +515,7 @@ static int operation_about_find_heir(const struct model *model, const json_t *ab
         int heir = operation_about_find(model, json_string_value(replica));
         if (heir != MODEL_NOBODY && !model->nodes[heir]->replica &&
             !model_node_is_lost(model->nodes[heir]) &&
+            !operation_about_leads_other_shard(model, about, id, heir) &&
             (!answers || model->nodes[heir]->slot_count > model->nodes[node]->slot_count))
             return heir;
     }

@@ -48,6 +48,7 @@ struct plan_node {
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
     unsigned slots_before, slots_after;
+    unsigned first_slot, last_slot;              /* that it owns before, if it has any */
     int64_t load_before, load_after;             /* of a rebalance by keys or bytes: how many */
     int64_t operations_before, operations_after; /* per second, if they were balanced; else 0 */
     double weight;                               /* of a rebalance */

@@ -44,6 +44,11 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     if (from->shard >= 0)
         snprintf(node->letter, sizeof node->letter, "%s", model->shards[from->shard].letter);
     node->slots_before = node->slots_after = from->slot_count;
+    for (unsigned first = 0, last, ranges = 0; slot_set_next_range(&from->slots, &first, &last);
+         first = last + 1) {
+        node->first_slot = ranges++ == 0 ? first : node->first_slot;
+        node->last_slot = last;
+    }
     for (size_t i = 0; i < from->view.line_count && !node_id_is_set(&node->acquaintance); i++)
         if (i != from->view.self && !(from->view.lines[i].node->flags & NODE_HANDSHAKE))
             node->acquaintance = from->view.lines[i].node->id;

@@ -753,6 +753,28 @@ Test(console_recovery, only_a_move_is_resumed_with_the_successor_of_a_lost_node)
     }
 }
 
+Test(console_recovery, a_move_is_not_resumed_with_a_replica_that_leads_another_shard)
+{
+    struct plan plan;
+    struct error error;
+    struct slot_set slots = { { 0 } };
+    slot_set_add(&slots, 6000);
+    struct plan_reshard_request request = { .to = fake_cluster_find(model, 7001),
+        .ranges = &slots };
+    cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    json_t *about = operation_about_plan(&plan);
+    int moved = fake_cluster_find(model, 7005);
+    model->nodes[moved]->replica = false;
+    model->nodes[moved]->slot_count = 9000;
+    for (unsigned slot = 10923; slot < SLOT_COUNT; slot++)
+        model->slots[slot].owner = moved;
+    json_t *commands = operation_about_commands(about, false, model);
+    cr_expect_not_null(strstr(json_string_value(json_array_get(commands, 0)), fake_cluster_id(0)));
+    json_decref(commands);
+    json_decref(about);
+    plan_free(&plan);
+}
+
 Test(console_recovery, an_isolated_replica_of_a_dead_primary_has_its_keys_in_memory)
 {
     lose(servers[1], &disks[0], &copies[0], 1, true);
