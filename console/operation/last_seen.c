@@ -105,16 +105,23 @@ static bool last_seen_keep_lost_node(
 {
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
+    bool has_other_slots = node->slot_count > 0 && !lost_keys_has_same_slots(seen, node);
     if (!model_node_is_lost(node) || node->figures_at == 0 || seen->wall == 0 ||
         figures->keys < 0 || strcmp(seen->run_id, node->run_id) != 0 ||
-        strcmp(seen->replid, figures->replid) != 0 || seen->offset >= figures->offset)
+        strcmp(seen->replid, figures->replid) != 0 ||
+        (seen->offset >= figures->offset && !has_other_slots))
         return false;
     int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
-    return json_object_update_new(json_object_get(json_object_get(all, node->id.text), "seen"),
-               json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
-                   (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,
-                   "expires", (json_int_t)figures->expires, "offset",
-                   (json_int_t)figures->offset)) == 0;
+    json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
+    if (has_other_slots) /* it has failed during a move */
+        json_object_update_new(
+            saved, json_pack("{s:i,s:i}", "slots", (int)last_seen_count_slots(node), "first_slot",
+                       (int)lost_keys_first_slot(node)));
+    return json_object_update_new(
+               saved, json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
+                          (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,
+                          "expires", (json_int_t)figures->expires, "offset",
+                          (json_int_t)figures->offset)) == 0;
 }
 
 /* --- Losses --- */
