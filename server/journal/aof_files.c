@@ -315,6 +315,29 @@ static bool aof_files_check_complete(
                files->dirname, name, files->filename);
 }
 
+/* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
+ * to "h", so a file that nothing has replaced shows that the manifest is damaged. */
+static bool aof_files_check_history(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+{
+    const struct aof_file *increment = NULL, *base = NULL, *orphan;
+    for (size_t i = 0; i < manifest->count; i++) {
+        const struct aof_file *file = &manifest->files[i];
+        if (file->type == AOF_HISTORY)
+            *(aof_files_parse_seq(files, file->name, ".incr.aof") > 0 ? &increment : &base) = file;
+    }
+    if (base != NULL)
+        orphan = aof_manifest_base(manifest) == NULL ? base : NULL;
+    else
+        orphan = aof_manifest_last_increment(manifest) == NULL ? increment : NULL;
+    return orphan == NULL || aof_files_size(files, orphan->name) <= 0 ||
+           error_set(error,
+               "the manifest %s.manifest lists %s/%s as history (type h), but no file that "
+               "replaces it. "
+               "Restore the manifest, or move the file away to start without its data",
+               files->filename, files->dirname, orphan->name);
+}
+
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     *manifest = (struct aof_manifest){ 0 };
@@ -334,7 +357,8 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
             "the manifest %s/%s is damaged; restore it, or move the directory away to start "
             "without the data",
             files->dirname, name);
-    } else if (!aof_files_check_complete(files, manifest, error)) {
+    } else if (!aof_files_check_complete(files, manifest, error) ||
+               !aof_files_check_history(files, manifest, error)) {
         aof_manifest_free(manifest);
         *manifest = (struct aof_manifest){ 0 };
         good = false;

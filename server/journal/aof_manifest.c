@@ -54,6 +54,10 @@ static struct aof_file *aof_manifest_insert(
 static bool aof_manifest_parse_field(
     struct bytes key, struct bytes value, struct aof_file *file, struct error *error)
 {
+    if ((bytes_equal(key, BYTES("file")) && file->name[0] != '\0') ||
+        (bytes_equal(key, BYTES("seq")) && file->seq != 0) ||
+        (bytes_equal(key, BYTES("type")) && file->type != 0))
+        return error_set(error, "Invalid AOF manifest file format: a field occurs twice");
     if (bytes_equal(key, BYTES("file"))) {
         if (!aof_name_is_plain(value))
             return error_set(

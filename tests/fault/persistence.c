@@ -442,6 +442,13 @@ Test(persistence, manifest_that_has_lost_a_line_is_refused)
     cr_expect(strstr(node_expect_refusal(node, NULL), "2.incr.aof contains data"));
     file_write_text(path, second);
     cr_expect(strstr(node_expect_refusal(node, NULL), "2.base.rdb contains data"));
+    for (int line = 0; line < 2; line++) {
+        char *damaged = scratch_printf("%s", whole);
+        strstr(damaged, line == 0 ? "type b" : "type i")[strlen("type ")] = 'h';
+        file_write_text(path, damaged);
+        cr_expect(strstr(node_expect_refusal(node, NULL),
+            line == 0 ? "2.base.rdb as history" : "2.incr.aof as history"));
+    }
     file_write_text(path, whole);
     node_restart(node);
     node_expect(node, "20", "DBSIZE");

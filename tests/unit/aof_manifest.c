@@ -43,6 +43,8 @@ Test(aof_manifest, errors_name_the_line_and_the_reason)
             "line 1: Invalid AOF manifest file format: the last line is incomplete" },
         { "# c\nfile a seq 1\n", "line 2: Invalid AOF manifest file format: expected" },
         { "file a seq 1 type b type\n", "line 1: Invalid AOF manifest file format: expected" },
+        { "file a seq 1 type b file b seq 1 type i\n",
+            "line 1: Invalid AOF manifest file format: a field" },
         { "file a seq 0 type b\n", "line 1: Invalid AOF manifest file format: seq" },
         { "file a seq -1 type b\n", "line 1: Invalid AOF manifest file format: seq" },
         { "file a seq 1x type b\n", "line 1: Invalid AOF manifest file format: seq" },
