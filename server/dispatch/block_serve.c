@@ -90,11 +90,13 @@ void block_mark_all(struct executor *executor, struct slot *slot)
 /* ---- One waiter ---- */
 
 /* If the node has become a replica or lost the slot since, the waiter's own thread ends the wait.
- * Only a long script can write while the node is deposed. */
+ * But a READONLY client of a cluster keeps reading from the replica. Only a long script can
+ * write while the node is deposed. */
 static bool block_may_serve(const struct block_waiter *waiter)
 {
     uint32_t conditions = condition_all();
-    if (waiter->as_primary && conditions & CONDITION_REPLICA)
+    if (waiter->as_primary && conditions & CONDITION_REPLICA &&
+        (!dispatch_is_cluster() || waiter->entry->command->flags & CMD_WRITE))
         return false;
     return !(conditions & CONDITION_SLOTS_OUTDATED && redirect_is_deposed()) &&
            block_waiter_is_served(waiter);

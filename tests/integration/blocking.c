@@ -506,6 +506,25 @@ Test(blocking, failover_unblocks_clients)
     node_expect(replica, "1", "RPUSH {06S}a x");
 }
 
+Test(blocking, a_readonly_client_keeps_waiting_on_the_new_replica)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server closes the connection");
+    struct cluster *cluster = cluster_start(1, 1, "io-threads 2\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct client *reader = client_open(node_port(primary));
+    client_expect(reader, "OK", "READONLY");
+    client_queue(reader, "XREAD BLOCK 0 STREAMS s $");
+    client_flush(reader);
+    node_wait_blocked(primary, 1);
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(primary, "slave"));
+    node_expect(replica, "1-1", "XADD s 1-1 field value");
+    client_expect_next(reader, "[[s, [[1-1, [field, value]]]]]");
+    client_close(reader);
+}
+
 /* Elements that blocked clients take or move on the primary are taken and moved on the replica,
  * too. */
 Test(blocking, replica_has_the_results_of_blocking_commands)
