@@ -77,6 +77,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(object, "before");
     json_object_del(object, "identity");
     json_object_del(object, "empties");
+    json_object_del(object, "keeps");
     json_object_del(object, "only_keys");
     json_object_del(object, "without_aof");
     json_decref(state);
@@ -169,7 +170,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct error error, warning;
     char name[64];
     bool may_have_lost_keys = interrupted_may_have_lost_keys(entry, cli->model, &warning);
-    int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model);
+    int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model),
+        moved = operation_about_find_moved(entry->about, lines, cli->model);
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
@@ -180,6 +182,12 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             "run slotctl rebalance or reshard; slotctl resume %u --forget removes the operation "
             "from the list",
             finding_node_name(cli->model, emptied).text, entry->number);
+    else if (moved != MODEL_NOBODY)
+        code = cli_fail(cli, CLI_PROBLEM,
+            "this operation can't be %s, because %s is in another shard now. Run the command "
+            "yourself with a node of the intended shard; slotctl resume %u --forget removes the "
+            "operation from the list",
+            back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
     else if (!interrupted_check_targets(entry, cli->model, &error) ||

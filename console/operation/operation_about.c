@@ -457,17 +457,21 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
-/* Whether a former replica of the node with this ID has become the primary of another shard. */
-static bool operation_about_leads_other_shard(
-    const struct model *model, const json_t *about, const char *id, int replica)
+static bool operation_about_owns(const struct model *model, int primary, const json_t *slot)
 {
-    const char *primary;
+    json_int_t number = json_is_integer(slot) ? json_integer_value(slot) : -1;
+    return number >= 0 && number < SLOT_COUNT && model->slots[number].owner == primary;
+}
+
+/* Whether the primary has a slot of a shard other than the one that the node with this ID led. */
+static bool operation_about_leads_other_shard(
+    const struct model *model, const json_t *about, const char *id, int primary)
+{
+    const char *other;
     json_t *slot;
-    json_object_foreach(json_object_get(about, "keeps"), primary, slot)
+    json_object_foreach(json_object_get(about, "keeps"), other, slot)
     {
-        json_int_t number = json_integer_value(slot);
-        if (strcmp(primary, id) != 0 && number >= 0 && number < SLOT_COUNT &&
-            model->slots[number].owner == replica)
+        if (strcmp(other, id) != 0 && operation_about_owns(model, primary, slot))
             return true;
     }
     return false;
@@ -564,6 +568,55 @@ int operation_about_find_emptied(const json_t *about, const struct model *model)
     {
         if (operation_about_is_emptied(model, about, id))
             return operation_about_find_heir(model, about, id);
+    }
+    return MODEL_NOBODY;
+}
+
+/* The ID of the primary in whose shard the node was when the plan was made. */
+static const char *operation_about_planned_primary(const json_t *about, const char *id)
+{
+    const char *primary;
+    json_t *replicas;
+    json_object_foreach(json_object_get(about, "nodes"), primary, replicas)
+    {
+        if (operation_about_has(replicas, id))
+            return primary;
+    }
+    return id;
+}
+
+static bool operation_about_names(const json_t *commands, const struct model_node *node)
+{
+    size_t i;
+    json_t *line;
+    json_array_foreach(commands, i, line)
+    {
+        if (strstr(json_string_value(line), node->id.text) != NULL)
+            return true;
+    }
+    return false;
+}
+
+int operation_about_find_moved(
+    const json_t *about, const json_t *commands, const struct model *model)
+{
+    const char *kind = json_string_value(json_object_get(about, "operation")), *id;
+    json_t *replicas;
+    if (strcmp(kind, "reshard") != 0 && strcmp(kind, "rebalance") != 0 &&
+        strcmp(kind, "failover") != 0)
+        return MODEL_NOBODY;
+    json_object_foreach(json_object_get(about, "nodes"), id, replicas)
+    {
+        const char *planned = operation_about_planned_primary(about, id);
+        const json_t *kept = json_object_get(json_object_get(about, "keeps"), planned);
+        int node = operation_about_find(model, id),
+            primary = node != MODEL_NOBODY ? plan_primary_of(model, node) : MODEL_NOBODY;
+        if (primary != MODEL_NOBODY && (primary != node || kept != NULL) &&
+            json_object_get(json_object_get(about, "empties"), id) == NULL &&
+            operation_about_names(commands, model->nodes[node]) &&
+            !operation_about_owns(model, primary, kept) &&
+            operation_about_leads_other_shard(model, about, planned, primary))
+            return node;
     }
     return MODEL_NOBODY;
 }

@@ -49,6 +49,10 @@ json_t *operation_about_commands(const json_t *about, bool back, const struct mo
 /* A node that has given away its last slot and is in another shard now, so that the commands of
  * "back" would move slots to the wrong primary. MODEL_NOBODY: there is none. */
 int operation_about_find_emptied(const json_t *about, const struct model *model);
+/* A node that stands for its shard in these commands, but has been moved to another one since the
+ * plan was made. MODEL_NOBODY: there is none. */
+int operation_about_find_moved(
+    const json_t *about, const json_t *commands, const struct model *model);
 /* After all moves: a primary that was to give away all its slots, but has received others since
  * the plan was made. MODEL_NOBODY: there is none. */
 int operation_about_find_refilled(const json_t *about, const struct model *model);

@@ -770,6 +770,11 @@ Test(console_recovery, a_move_is_not_resumed_with_a_replica_that_leads_another_s
         model->slots[slot].owner = moved;
     json_t *commands = operation_about_commands(about, false, model);
     cr_expect_not_null(strstr(json_string_value(json_array_get(commands, 0)), fake_cluster_id(0)));
+    cr_expect_eq(operation_about_find_moved(about, commands, model), MODEL_NOBODY);
+    model->nodes[request.to]->replica = true; /* the target itself has joined that shard */
+    model->nodes[request.to]->primary = model->nodes[moved]->id;
+    model->slots[0].owner = fake_cluster_find(model, 7004);
+    cr_expect_eq(operation_about_find_moved(about, commands, model), request.to);
     json_decref(commands);
     json_decref(about);
     plan_free(&plan);
