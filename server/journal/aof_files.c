@@ -316,20 +316,20 @@ static bool aof_files_check_complete(
 }
 
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
- * to "h", so a file that nothing has replaced shows that the manifest is damaged. */
+ * to "h", so the manifest is damaged if it has an old base but no new one, or an old increment
+ * but no old base. */
 static bool aof_files_check_history(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
-    const struct aof_file *increment = NULL, *base = NULL, *orphan;
+    const struct aof_file *increment = NULL, *base = NULL;
     for (size_t i = 0; i < manifest->count; i++) {
         const struct aof_file *file = &manifest->files[i];
         if (file->type == AOF_HISTORY)
             *(aof_files_parse_seq(files, file->name, ".incr.aof") > 0 ? &increment : &base) = file;
     }
-    if (base != NULL)
-        orphan = aof_manifest_base(manifest) == NULL ? base : NULL;
-    else
-        orphan = aof_manifest_last_increment(manifest) == NULL ? increment : NULL;
+    const struct aof_file *orphan = base == NULL                          ? increment
+                                    : aof_manifest_base(manifest) == NULL ? base
+                                                                          : NULL;
     return orphan == NULL || aof_files_size(files, orphan->name) <= 0 ||
            error_set(error,
                "the manifest %s.manifest lists %s/%s as history (type h), but no file that "
