@@ -71,7 +71,7 @@ bool majority_advise(
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
     struct error reason;
     error_set(&reason,
-        "once most primaries are back, %s may be elected in place of %s, and keys would be lost "
+        "once most primaries can vote, %s may be elected in place of %s, and keys would be lost "
         "(%s)",
         finding_node_name(model, recovery.replica).text, name.text,
         recovery_describe_copy(model, risk->primaries[other], &recovery).text);
@@ -83,4 +83,10 @@ bool majority_advise(
             "that are down, and undo it when all slots are served: %s",
             reason.text);
     return true;
+}
+
+bool majority_permits_votes(const struct model *model, int node, struct error *error)
+{
+    struct majority_risk risk = majority_find_risk(model);
+    return !majority_advise(model, &risk, node, error);
 }

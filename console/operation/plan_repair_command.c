@@ -1,6 +1,6 @@
 /* Repairs that are a command to the node with the problem. */
 #include "console/model/findings.h"
-#include "console/model/model.h"
+#include "console/model/majority.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
 
@@ -30,6 +30,9 @@ bool plan_repair_kill(const struct repair *repair)
         node != MODEL_NOBODY ? finding_kill_command(repair->model->nodes[node]) : NULL;
     if (command == NULL)
         return error_set(repair->error, "%s is no longer busy", repair->finding->name);
+    if (repair->model->nodes[node]->slot_count > 0 &&
+        !majority_permits_votes(repair->model, node, repair->error))
+        return false;
     repair->plan->has_price = true;
     plan_note(repair->plan, "the client that sent it gets an error; if it has already written "
                             "data, it can't be killed and keeps running");

@@ -97,6 +97,8 @@ bool plan_repair_meet(const struct repair *repair)
             "recover its primary %s, "
             "as slotctl check advises",
             finding_node_name(model, stranger).text, finding_node_name(model, primary).text);
+    if (!majority_permits_votes(model, stranger, repair->error))
+        return false;
     int node = plan_add_node(repair->plan, model, stranger);
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != stranger && model->nodes[i]->member && !model_node_is_lost(model->nodes[i]) &&

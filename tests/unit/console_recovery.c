@@ -940,6 +940,23 @@ static void lose_majority(int down_for_7005, int down_for_7004)
 }
 
 /* Whether `fix` lets 7005 take over if the loss of the slots up to this one is accepted. */
+Test(console_recovery, no_repair_restores_the_vote_for_an_outdated_replica)
+{
+    struct plan plan;
+    struct error error;
+    lose_majority(900, 20);
+    fake_cluster_update(model);
+    struct finding finding = *fake_cluster_finding(model, "slots-not-served");
+    struct model_node *voter = model->nodes[fake_cluster_find(model, 7003)];
+    finding.node = finding.repair_node = voter->id;
+    strcpy(voter->figures.busy_script, "script");
+    for (int i = 0; i < 2; i++) {
+        finding.repair = i == 0 ? REPAIR_MEET : REPAIR_KILL;
+        expect_plan_refused(
+            plan_repair(model, &finding, NULL, &plan, &error), &error, "7005 may be elected");
+    }
+}
+
 static bool fix_takes_over(unsigned last_accepted)
 {
     struct slot_set accepted = { { 0 } };
