@@ -114,9 +114,8 @@ static bool last_seen_keep_lost_node(
     int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
     json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
     if (has_other_slots) /* it has failed during a move */
-        json_object_update_new(
-            saved, json_pack("{s:i,s:i}", "slots", (int)last_seen_count_slots(node), "first_slot",
-                       (int)lost_keys_first_slot(node)));
+        json_object_update_new(saved, json_pack("{s:i,s:i}", "slots", (int)node->slot_count,
+                                          "first_slot", (int)lost_keys_first_slot(node)));
     return json_object_update_new(
                saved, json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
                           (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,
