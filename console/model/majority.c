@@ -3,7 +3,8 @@
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 
-/* The replica that would be elected if the shard is at risk, and otherwise MODEL_NOBODY. */
+/* The replica that would be elected in place of a primary that is down, if that could lose more
+ * than the last writes. Otherwise MODEL_NOBODY. */
 static int majority_find_outdated(const struct model *model, int primary)
 {
     const struct model_node *node = model->nodes[primary];
@@ -21,14 +22,16 @@ static int majority_find_outdated(const struct model *model, int primary)
     if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
         loses = !model_node_is_slotd(model->nodes[elected]) &&
                 (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
-    return loses && !recovery.has_votes ? elected : MODEL_NOBODY;
+    return loses ? elected : MODEL_NOBODY;
 }
 
 /* Returns whether the primary's shard is at risk. */
 static bool majority_add_if_at_risk(
     struct majority_risk *risk, const struct model *model, int primary)
 {
-    int replica = majority_find_outdated(model, primary);
+    int replica = takeover_can_be_elected(model, model->nodes[primary])
+                      ? MODEL_NOBODY
+                      : majority_find_outdated(model, primary);
     if (replica != MODEL_NOBODY && risk->count < 2) {
         risk->primaries[risk->count] = primary;
         risk->replicas[risk->count++] = replica;
@@ -85,8 +88,15 @@ bool majority_advise(
     return true;
 }
 
+/* The votes aren't counted: a primary that is busy, or that the replica has forgotten, seems to
+ * have one. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error)
 {
-    struct majority_risk risk = majority_find_risk(model);
-    return !majority_advise(model, &risk, node, error);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int replica = i != node ? majority_find_outdated(model, i) : MODEL_NOBODY;
+        if (replica != MODEL_NOBODY && takeover_will_stand(model, model->nodes[replica]))
+            return !majority_advise(
+                model, &(struct majority_risk){ 1, { i }, { replica } }, node, error);
+    }
+    return true;
 }

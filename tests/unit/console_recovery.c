@@ -944,8 +944,9 @@ Test(console_recovery, no_repair_restores_the_vote_for_an_outdated_replica)
 {
     struct plan plan;
     struct error error;
-    lose_majority(900, 20);
-    fake_cluster_update(model);
+    lose(servers[1], &disks[2], &copies[1], 1, true); /* the others seem to be a majority */
+    set_replica(OLD, "master_link_down_since_seconds:100");
+    model->nodes[fake_cluster_find(model, 7005)]->no_failover = false;
     struct finding finding = *fake_cluster_finding(model, "slots-not-served");
     struct model_node *voter = model->nodes[fake_cluster_find(model, 7003)];
     finding.node = finding.repair_node = voter->id;
