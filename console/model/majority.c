@@ -3,35 +3,40 @@
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 
-/* The replica that would be elected in place of a primary that is down, if that could lose more
- * than the last writes. Otherwise MODEL_NOBODY. */
-static int majority_find_outdated(const struct model *model, int primary)
+/* Whether the election of this replica could lose more than the last writes. */
+static bool majority_loses_keys(const struct model *model, int primary, int replica)
+{
+    struct recovery recovery = recovery_find(model, primary, replica);
+    if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
+        return !model_node_is_slotd(model->nodes[replica]) &&
+               (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
+    return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts;
+}
+
+/* The best replica that may stand for election, if its primary is down and that election could
+ * lose keys; otherwise MODEL_NOBODY. soon: skip those whose data is too old for an election now. */
+static int majority_find_outdated(const struct model *model, int primary, bool soon)
 {
     const struct model_node *node = model->nodes[primary];
-    int replicas[MODEL_REPLICAS_MAX], elected = MODEL_NOBODY;
+    int replicas[MODEL_REPLICAS_MAX];
     if (node->slot_count == 0 || node->health <= MODEL_HIDDEN)
         return MODEL_NOBODY;
     unsigned count = model_shard_replicas(model, node->shard, replicas);
-    for (unsigned r = 0; r < count && elected == MODEL_NOBODY; r++)
-        if (takeover_may_stand(model->nodes[replicas[r]]))
-            elected = replicas[r];
-    if (elected == MODEL_NOBODY)
-        return MODEL_NOBODY;
-    struct recovery recovery = recovery_find(model, primary, elected);
-    bool loses = recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts;
-    if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
-        loses = !model_node_is_slotd(model->nodes[elected]) &&
-                (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
-    return loses ? elected : MODEL_NOBODY;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *replica = model->nodes[replicas[r]];
+        if (soon ? takeover_will_stand(model, replica) : takeover_may_stand(replica))
+            return majority_loses_keys(model, primary, replicas[r]) ? replicas[r] : MODEL_NOBODY;
+    }
+    return MODEL_NOBODY;
 }
 
 /* Returns whether the primary's shard is at risk. */
 static bool majority_add_if_at_risk(
     struct majority_risk *risk, const struct model *model, int primary)
 {
-    int replica = takeover_can_be_elected(model, model->nodes[primary])
-                      ? MODEL_NOBODY
-                      : majority_find_outdated(model, primary);
+    int replica = majority_find_outdated(model, primary, false);
+    if (replica != MODEL_NOBODY && takeover_can_be_elected(model, model->nodes[primary]))
+        return false;
     if (replica != MODEL_NOBODY && risk->count < 2) {
         risk->primaries[risk->count] = primary;
         risk->replicas[risk->count++] = replica;
@@ -93,8 +98,8 @@ bool majority_advise(
 bool majority_permits_votes(const struct model *model, int node, struct error *error)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        int replica = i != node ? majority_find_outdated(model, i) : MODEL_NOBODY;
-        if (replica != MODEL_NOBODY && takeover_will_stand(model, model->nodes[replica]))
+        int replica = i != node ? majority_find_outdated(model, i, true) : MODEL_NOBODY;
+        if (replica != MODEL_NOBODY)
             return !majority_advise(
                 model, &(struct majority_risk){ 1, { i }, { replica } }, node, error);
     }
