@@ -293,6 +293,8 @@ static int64_t plan_repair_safety(
         return strcmp(value, "yes") == 0;
     case SETTING_MIN_REPLICAS:
         return atoll(value);
+    case SETTING_VALIDITY_FACTOR: /* the higher, the older a replica may be; 0: any age */
+        return atoll(value) > 0 ? -atoll(value) : INT64_MIN;
     default: /* save and appendonly have no repair */
         return 0;
     }
@@ -306,6 +308,9 @@ bool plan_repair_setting(const struct repair *repair)
     int64_t limit = setting == SETTING_MAXMEMORY && value != NULL ? atoll(value) : 0;
     if (value == NULL || strlen(value) + 1 == sizeof model->nodes[0]->settings.values[0])
         return error_set(repair->error, "set it yourself: slotctl config set %s VALUE", name);
+    if (setting == SETTING_NODE_TIMEOUT && model->served < model->covered)
+        return error_set(repair->error, "this directive decides which replicas can be elected: "
+                                        "first recover the primaries that are down");
     for (int i = 0; i < (int)model->node_count; i++) {
         const char *own = plan_repair_value(repair, i);
         if (own == NULL || strcmp(own, value) == 0)

@@ -997,7 +997,7 @@ Test(console_repairs, the_most_common_value_is_not_set_if_it_is_less_safe)
         { "maxmemory-policy", "volatile-ttl", "allkeys-lru" }, { "maxmemory", "0", "2000000000" },
         { "maxmemory", "2000000000", "1000000000" }, { "appendfsync", "always", "everysec" },
         { "appendfsync", "everysec", "no" }, { "stop-writes-on-bgsave-error", "yes", "no" },
-        { "min-replicas-to-write", "1", "0" } };
+        { "min-replicas-to-write", "1", "0" }, { "cluster-replica-validity-factor", "10", "0" } };
     struct error error;
     fake_cluster_create(model, "0-5460", "10923-16383");
     for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
