@@ -958,6 +958,21 @@ Test(console_recovery, no_repair_restores_the_vote_for_an_outdated_replica)
     }
 }
 
+Test(console_recovery, the_script_of_a_replica_is_killed_only_if_its_primary_has_its_keys)
+{
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    set_replica(ALL, "master_replid:old");
+    fake_cluster_say(model, 7001, "master_replid:old\r\nconnected_slaves:1\r\n");
+    replica->contact = MODEL_SCRIPT_RUNS;
+    strcpy(replica->trouble, "BUSY You can only call SCRIPT KILL");
+    expect_advice("node-busy", "fix node-busy");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nconnected_slaves:1\r\n");
+    expect_advice("node-busy", "may have the last copy");
+    cr_expect_eq(fake_cluster_finding(model, "node-busy")->repair, REPAIR_NONE);
+    fake_cluster_silence(model, 7001);
+    expect_advice("node-busy", "may be elected");
+}
+
 static bool fix_takes_over(unsigned last_accepted)
 {
     struct slot_set accepted = { { 0 } };
