@@ -184,7 +184,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             finding_node_name(cli->model, emptied).text, entry->number);
     else if (moved != MODEL_NOBODY)
         code = cli_fail(cli, CLI_PROBLEM,
-            "this operation can't be %s, because %s is in another shard now. Run the command "
+            "this operation can't be %s, because %s seems to be in another shard now. Run the "
+            "command "
             "yourself with a node of the intended shard; slotctl resume %u --forget removes the "
             "operation from the list",
             back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);

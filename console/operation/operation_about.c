@@ -597,6 +597,32 @@ static bool operation_about_names(const json_t *commands, const struct model_nod
     return false;
 }
 
+/* Whether another member of the planned shard, other than `primary`, seems to lead it now. */
+static bool operation_about_has_other_leader(
+    const struct model *model, const json_t *about, const char *planned, int primary)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != primary && model->nodes[i]->slot_count > 0 &&
+            strcmp(operation_about_planned_primary(about, model->nodes[i]->id.text), planned) ==
+                0 &&
+            !operation_about_leads_other_shard(model, about, planned, i))
+            return true;
+    return false;
+}
+
+/* A shard is recognized by a slot that was to stay with it, and otherwise by its members. */
+static bool operation_about_has_left_shard(const struct model *model, const json_t *about, int node)
+{
+    const char *planned = operation_about_planned_primary(about, model->nodes[node]->id.text);
+    const json_t *kept = json_object_get(json_object_get(about, "keeps"), planned);
+    int primary = plan_primary_of(model, node);
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
+        operation_about_owns(model, primary, kept))
+        return false;
+    return operation_about_has_other_leader(model, about, planned, primary) ||
+           (kept != NULL && operation_about_leads_other_shard(model, about, planned, primary));
+}
+
 int operation_about_find_moved(
     const json_t *about, const json_t *commands, const struct model *model)
 {
@@ -607,15 +633,11 @@ int operation_about_find_moved(
         return MODEL_NOBODY;
     json_object_foreach(json_object_get(about, "nodes"), id, replicas)
     {
-        const char *planned = operation_about_planned_primary(about, id);
-        const json_t *kept = json_object_get(json_object_get(about, "keeps"), planned);
-        int node = operation_about_find(model, id),
-            primary = node != MODEL_NOBODY ? plan_primary_of(model, node) : MODEL_NOBODY;
-        if (primary != MODEL_NOBODY && (primary != node || kept != NULL) &&
+        int node = operation_about_find(model, id);
+        if (node != MODEL_NOBODY &&
             json_object_get(json_object_get(about, "empties"), id) == NULL &&
             operation_about_names(commands, model->nodes[node]) &&
-            !operation_about_owns(model, primary, kept) &&
-            operation_about_leads_other_shard(model, about, planned, primary))
+            operation_about_has_left_shard(model, about, node))
             return node;
     }
     return MODEL_NOBODY;
