@@ -300,36 +300,18 @@ static void findings_find_busy_slots(
 }
 
 /* A replica of Redis or Valkey receives nothing while its script runs. When that ends, it is
- * elected, or copies its primary, whatever has happened meanwhile. Returns whether that could lose
- * keys, and then sets the advice. */
-static bool findings_advise_on_busy_replica(
-    struct finding *finding, const struct model *model, int index)
+ * elected, or copies whichever node has its primary's address. Returns whether that is harmless,
+ * because its primary is known to have continued its replication history. */
+static bool findings_may_end_script(const struct model *model, const struct model_node *node)
 {
-    const struct model_node *node = model->nodes[index];
-    const char *kill = finding_kill_command(node);
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY,
-        replicas[MODEL_REPLICAS_MAX];
-    if (primary == MODEL_NOBODY || kill == NULL)
-        return false;
-    const struct model_node *other = model->nodes[primary];
-    struct finding_text name = finding_node_name(model, primary);
-    if (model_node_is_lost(other))
-        finding_advise(finding,
-            "when the script ends, this replica may be elected without the writes that it has "
-            "missed. "
-            "So first copy the files of %s, and start it if it was writing a complete append-only "
-            "file. Then run %s exec %s",
-            name.text, finding_command(model, node).text, kill);
-    else if (!recovery_has_followed(node, other) &&
-             other->figures.replicas < model_shard_replicas(model, other->shard, replicas))
-        finding_advise(finding,
-            "when the script ends, this replica will copy its primary %s. If that has lost keys in "
-            "a restart, "
-            "the replica may have the last copy: then first stop the primary with SHUTDOWN SAVE, "
-            "and don't "
-            "start it until slotctl check advises that. To end the script, run %s exec %s",
-            name.text, finding_command(model, node).text, kill);
-    return finding->advice[0] != '\0';
+    int replicas[MODEL_REPLICAS_MAX],
+        index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    if (primary == NULL || model_node_is_lost(primary))
+        return !node->replica;
+    return recovery_last_known(node).replid[0] != '\0'
+               ? recovery_has_followed(node, primary)
+               : primary->figures.replicas >= model_shard_replicas(model, primary->shard, replicas);
 }
 
 static void findings_find_busy(
@@ -343,8 +325,18 @@ static void findings_find_busy(
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
-        if (!findings_advise_on_busy_replica(finding, model, i))
+        const char *kill = finding_kill_command(node);
+        if (kill == NULL || findings_may_end_script(model, node))
             finding_set_kill(finding, model, node);
+        else
+            finding_advise(finding,
+                "its primary may have failed or changed during the script. When the script ends, "
+                "this replica may "
+                "replace its keys, or be elected without the writes that it has missed. So first "
+                "block its connections to the other nodes. "
+                "Then run %s exec %s, run SAVE on it, and copy its RDB file. Run slotctl check "
+                "again before you unblock it",
+                finding_command(model, node).text, kill);
     }
 }
 

@@ -240,6 +240,20 @@ static void findings_advise_on_loading(
     recovery_backup_advise_first(finding, model, primary);
 }
 
+/* A replica that isn't connected synchronizes when the script ends, and the primary can't say
+ * whether it still has the keys. */
+static void findings_advise_on_script(struct finding *finding, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    const char *kill = finding_kill_command(node);
+    if (kill == NULL || model_find_replica(model, index, recovery_risks_sync) == MODEL_NOBODY) {
+        finding_set_kill(finding, model, node);
+        return;
+    }
+    finding_advise(finding, "run %s exec %s", finding_command(model, node).text, kill);
+    recovery_backup_advise_first(finding, model, index);
+}
+
 static void findings_find_not_served(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -273,7 +287,7 @@ static void findings_find_not_served(
         else if (model_node_is_lost(node))
             findings_advise_takeover(finding, model, i, &risk);
         else if (node->contact == MODEL_SCRIPT_RUNS)
-            finding_set_kill(finding, model, node);
+            findings_advise_on_script(finding, model, i);
     }
 }
 

@@ -380,6 +380,8 @@ bool recovery_risks_sync(const struct model *model, int replica)
     if (index == MODEL_NOBODY)
         return false;
     const struct model_node *primary = model->nodes[index];
+    if (primary->contact == MODEL_SCRIPT_RUNS) /* it sends no PINGs meanwhile */
+        return finding_has_figures(node) && !node->figures.link_up && node->figures.keys > 0;
     if (primary->contact == MODEL_CLIENTS_FULL || primary->contact == MODEL_LOGIN_REFUSED ||
         primary->contact == MODEL_TLS_REFUSED || primary->health == MODEL_HIDDEN)
         return finding_has_figures(node) &&

@@ -966,11 +966,23 @@ Test(console_recovery, the_script_of_a_replica_is_killed_only_if_its_primary_has
     replica->contact = MODEL_SCRIPT_RUNS;
     strcpy(replica->trouble, "BUSY You can only call SCRIPT KILL");
     expect_advice("node-busy", "fix node-busy");
-    fake_cluster_say(model, 7001, "master_replid:new\r\nconnected_slaves:1\r\n");
-    expect_advice("node-busy", "may have the last copy");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nconnected_slaves:2\r\n");
+    expect_advice("node-busy", "first block its connections");
     cr_expect_eq(fake_cluster_finding(model, "node-busy")->repair, REPAIR_NONE);
     fake_cluster_silence(model, 7001);
-    expect_advice("node-busy", "may be elected");
+    expect_advice("node-busy", "first block its connections");
+}
+
+/* It may have been restarted without its keys just before the script began. */
+Test(console_recovery, the_script_of_a_primary_is_not_killed_while_a_replica_waits_to_sync)
+{
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    primary->contact = MODEL_SCRIPT_RUNS;
+    strcpy(primary->trouble, "BUSY You can only call SCRIPT KILL");
+    expect_advice("slots-not-served", "fix slots-not-served");
+    set_replica(ALL, "master_sync_in_progress:1");
+    expect_advice("slots-not-served", "first run SAVE on 7005");
+    cr_expect_eq(fake_cluster_finding(model, "slots-not-served")->repair, REPAIR_NONE);
 }
 
 static bool fix_takes_over(unsigned last_accepted)
