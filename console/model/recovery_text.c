@@ -176,7 +176,7 @@ struct finding_text recovery_describe_loss(
     int64_t last = 0;
     for (unsigned h = 0; h < recovery->other_count; h++) {
         const struct recovery_holder *holder = &recovery->others[h];
-        if (holder->node == recovery->replica)
+        if (holder->node == recovery->replica || (count > 0 && others[count - 1] == holder->node))
             continue;
         others[count++] = holder->node;
         last = count == 1 && holder->place != RECOVERY_SET_ASIDE
