@@ -167,9 +167,7 @@ bool recovery_has_followed(const struct model_node *node, const struct model_nod
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
 }
 
-/* A small lag only means that the replica was polled before its primary. */
-static bool recovery_is_far_behind(
-    const struct model_node *primary, const struct model_node *replica)
+bool recovery_is_far_behind(const struct model_node *primary, const struct model_node *replica)
 {
     int64_t missing = primary->figures.keys - replica->figures.keys;
     return replica->lag >= MODEL_FAR_BEHIND_BYTES ||

@@ -102,6 +102,8 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
  * than `seen`. Returns 0 if that is unknown, or if these bytes may contain no writes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
+/* Whether a connected replica lags by more than the time between the two polls explains. */
+bool recovery_is_far_behind(const struct model_node *primary, const struct model_node *replica);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
  * equal, unless one has skipped writes. Newer writes don't make up for missing JSON documents. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);

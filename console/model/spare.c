@@ -2,7 +2,9 @@
 
 #include "common/text.h"
 #include "console/model/capacity.h"
+#include "console/model/recovery.h"
 #include "console/model/replica_json.h"
+#include "console/model/takeover.h"
 #include <string.h>
 
 /* A replica that answers and, as far as that is known, has its primary's data. */
@@ -94,6 +96,12 @@ static bool spare_shares_host(const struct model_node *one, const struct model_n
     return strcmp(one->address.ip, other->address.ip) == 0;
 }
 
+/* A connection that drops packets counts as up until repl-timeout. */
+static bool spare_lags(const struct model_node *primary, const struct model_node *node)
+{
+    return takeover_misses_pings(node) || recovery_is_far_behind(primary, node);
+}
+
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
  * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents,
  * don't count. */
@@ -107,6 +115,7 @@ static unsigned spare_count_others(const struct model *model, const struct model
         enum replica_json json = replica_json_of(model, node);
         if (node != without && spare_works(node) &&
             model_missing_keys(model, node) <= model_missing_keys(model, without) &&
+            spare_lags(primary, node) <= spare_lags(primary, without) &&
             model_node_has_skipped_writes(node) <= model_node_has_skipped_writes(without) &&
             json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
             count++;

@@ -159,6 +159,9 @@ Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
         strcpy(model->nodes[i]->figures.replid, primary->replid);
     }
     cr_assert_eq(spare_find_replica(model, shard), first);
+    model->nodes[second]->lag = MODEL_FAR_BEHIND_BYTES;
+    cr_expect_eq(spare_find_replica(model, shard), second);
+    model->nodes[second]->lag = 0;
     model->nodes[second]->figures.keys = 90;
     cr_expect_eq(spare_find_replica(model, shard), second);
     primary->keys = 90;
