@@ -307,8 +307,8 @@ static const struct model_node *recovery_find_diverged_primary(
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
     bool is_in_use =
         model->nodes[index]->slot_count > 0 || model->nodes[index]->view.move_count > 0;
-    bool has_diverged = !own->link_up && !node->syncs && !own->loading && !its->loading &&
-                        !its->replica && is_in_use && strcmp(own->replid, its->replid) != 0 &&
+    bool has_diverged = !own->link_up && !own->loading && !its->loading && !its->replica &&
+                        is_in_use && strcmp(own->replid, its->replid) != 0 &&
                         !model_has_other_data(model, node);
     return has_diverged ? model->nodes[index] : NULL;
 }
@@ -342,7 +342,7 @@ bool recovery_may_have_more(const struct model *model, int replica)
     if (model_has_other_data(model, model->nodes[replica]))
         return recovery_has_orphaned_keys(model, replica);
     const struct model_node *primary = recovery_find_diverged_primary(model, model->nodes[replica]);
-    if (primary == NULL)
+    if (primary == NULL || model->nodes[replica]->syncs) /* every full sync replaces a history */
         return false;
     const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
     return strcmp(its->replid2, own->replid) != 0 || recovery_count_missed_bytes(its, own) > 0;

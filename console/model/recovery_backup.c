@@ -20,7 +20,9 @@ static void recovery_backup_add_details(
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
         buffer_printf(out, " (%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
-            model_node_has_disk_error(node) ? "; it has disk errors, so fix those first" : "",
+            model_node_has_disk_error(node)
+                ? "; it has disk errors: block its connection to its primary, and fix them first"
+                : "",
             strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0
                 ? "; SAVE requires replica-serve-stale-data yes"
                 : "");

@@ -674,6 +674,15 @@ Test(console_recovery, a_connection_to_a_restarted_primary_protects_no_keys)
     cr_expect(strstr(advice, "run SAVE on 7005") && !strstr(advice, "take over"), "%s", advice);
 }
 
+/* The sync may be failing again and again, for example because a disk is full. */
+Test(console_recovery, a_last_copy_counts_until_its_sync_has_replaced_it)
+{
+    set_replica(
+        307, "master_replid:old\r\nmaster_link_down_since_seconds:20\r\nmaster_sync_in_progress:1");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    expect_advice("last-copy", "let 7005 take over");
+}
+
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
 {
     for (int r = 0; r < 2; r++)
