@@ -1,7 +1,8 @@
 /* Redis and Valkey exit if they can't save nodes.conf, which they do whenever any node joins,
  * leaves, changes its role or receives a slot. On a full disk, that loses all keys that the node
  * has not saved. So before such an operation, each node that reports a disk error and that the
- * cluster needs is asked to save that file, with CLUSTER SAVECONFIG, whose failure is harmless. */
+ * cluster needs is asked to save that file, with CLUSTER SAVECONFIG, whose failure is harmless.
+ * So is the primary of a replica that is to be emptied, even if it reports no error. */
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
@@ -37,13 +38,21 @@ static bool step_disk_has_votes(const struct model *model)
     return voters > primaries / 2;
 }
 
+static bool step_disk_loses_replica(
+    const struct model *model, const struct plan *plan, const struct model_node *primary)
+{
+    const struct plan_step *reset = plan_find_step(plan, PLAN_RESET);
+    int replica = reset != NULL ? model_find_id(model, &plan->nodes[reset->node].id) : MODEL_NOBODY;
+    return replica != MODEL_NOBODY && node_id_equal(&model->nodes[replica]->primary, &primary->id);
+}
+
 /* A replica may exit while its primary has the keys, and a primary if a replica has them and the
  * plan is a failover that can succeed, because that may be urgent. */
 static bool step_disk_is_at_risk(
     const struct model *model, const struct plan *plan, const struct model_node *node)
 {
     if (!finding_has_figures(node) || node->figures.keys <= 0 || model_node_is_slotd(node) ||
-        !model_node_has_disk_error(node))
+        !(model_node_has_disk_error(node) || step_disk_loses_replica(model, plan, node)))
         return false;
     const struct plan_step *first = &plan->steps[0];
     bool fails_over = first->kind == PLAN_FAILOVER_STEP;
