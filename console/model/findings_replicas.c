@@ -98,15 +98,6 @@ static const struct {
     { "their versions differ", ", whose data format it may not support", findings_format_advice },
 };
 
-/* The default user may also have a password that isn't in requirepass, but in an ACL file. */
-static bool findings_has_wrong_password(
-    const struct model_settings *own, const struct model_settings *its)
-{
-    return own->known[SETTING_PRIMARY_PASSWORD] && own->values[SETTING_PRIMARY_USER][0] == '\0' &&
-           its->values[SETTING_PASSWORD][0] != '\0' &&
-           strcmp(own->values[SETTING_PRIMARY_PASSWORD], its->values[SETTING_PASSWORD]) != 0;
-}
-
 /* Whether the replica sends a password, but its primary has none. */
 static bool findings_has_needless_password(
     const struct model_settings *own, const struct model_settings *its)
@@ -129,7 +120,7 @@ static const char *findings_link_failure(
         return replica->refusal;
     if (figures->loading)
         return "LOADING";
-    if (findings_has_wrong_password(&replica->settings, &primary->settings))
+    if (setting_has_wrong_password(&replica->settings, &primary->settings))
         return "WRONGPASS: its masterauth is not the primary's password";
     if (primary->contact == MODEL_LOGIN_REFUSED &&
         replica->settings.known[SETTING_PRIMARY_PASSWORD] &&
@@ -193,7 +184,7 @@ static void findings_find_no_link(
         if (primary != MODEL_NOBODY) {
             const struct model_settings *its = &model->nodes[primary]->settings;
             bool needless = strstr(failure, "without any password") != NULL;
-            login = findings_has_wrong_password(&node->settings, its) ||
+            login = setting_has_wrong_password(&node->settings, its) ||
                     (needless && findings_has_needless_password(&node->settings, its));
             failure = needless ? "" : failure; /* the error adds nothing but length */
         }

@@ -207,3 +207,11 @@ enum model_saving setting_saving(const struct model_settings *settings, bool has
         return MODEL_SAVES_AOF;
     return settings->values[SETTING_SAVE][0] != '\0' ? MODEL_SAVES_RDB : MODEL_SAVES_NOTHING;
 }
+
+/* The default user may also have a password that isn't in requirepass, but in an ACL file. */
+bool setting_has_wrong_password(const struct model_settings *own, const struct model_settings *its)
+{
+    return own->known[SETTING_PRIMARY_PASSWORD] && own->values[SETTING_PRIMARY_USER][0] == '\0' &&
+           its->values[SETTING_PASSWORD][0] != '\0' &&
+           strcmp(own->values[SETTING_PRIMARY_PASSWORD], its->values[SETTING_PASSWORD]) != 0;
+}

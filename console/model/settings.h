@@ -69,6 +69,8 @@ bool setting_has(const struct model_settings *settings, struct bytes others, con
 /* The value as a number; `otherwise` if it isn't known or isn't a number. */
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise);
+/* Whether a replica's masterauth differs from the requirepass of its primary. */
+bool setting_has_wrong_password(const struct model_settings *own, const struct model_settings *its);
 
 /* What a node writes to disk by itself. These numbers are stored in state files. */
 enum model_saving { MODEL_SAVES_UNKNOWN, MODEL_SAVES_NOTHING, MODEL_SAVES_RDB, MODEL_SAVES_AOF };

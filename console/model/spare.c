@@ -34,6 +34,20 @@ static bool spare_has_login(
                example->settings.values[SETTING_PRIMARY_PASSWORD][0] == '\0');
 }
 
+const char *spare_find_sync_obstacle(
+    const struct model_node *node, const struct model_node *primary)
+{
+    if (model_node_has_disk_error(node) ||
+        (model_node_has_disk_error(primary) && !model_node_is_slotd(primary)))
+        return "one of the two nodes has disk errors";
+    if (primary->figures.clients_max > 0 &&
+        model_node_count_connections(primary) >= primary->figures.clients_max)
+        return "the primary has reached maxclients";
+    return setting_has_wrong_password(&node->settings, &primary->settings)
+               ? "the replica's masterauth is not the primary's password"
+               : NULL;
+}
+
 /* Whether the replica could copy the data of this primary: it can read that version's format, and
  * the same login works there as at its current primary. Otherwise, moving it would leave both shards
  * without a replica. One that has the only copy of keys or JSON documents must stay where it is. */
@@ -44,12 +58,8 @@ static bool spare_can_follow(
     if (model_has_surplus(model, node) ||
         replica_json_is_only_copy(model, model_find_id(model, &node->id)))
         return false;
-    if (model_node_has_disk_error(node) ||
-        (model_node_has_disk_error(primary) && !model_node_is_slotd(primary)))
-        return false; /* a full sync may need both disks */
-    if (primary->figures.clients_max > 0 &&
-        model_node_count_connections(primary) >= primary->figures.clients_max)
-        return false; /* it would be refused */
+    if (spare_find_sync_obstacle(node, primary) != NULL)
+        return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
     return model_node_reads_all(node, primary) && !capacity_loses_keys(node, primary) &&

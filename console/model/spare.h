@@ -8,6 +8,9 @@
 /* A warning if the node is a replica that its primary needs in order to accept writes; otherwise
  * empty. Such a replica is never spare. */
 struct finding_text spare_describe_need(const struct model *model, int replica);
+/* Why a full sync of the node with this primary would probably fail; NULL: no reason is known. */
+const char *spare_find_sync_obstacle(
+    const struct model_node *node, const struct model_node *primary);
 /* The replica that should move to this shard, because its own shard has others; if possible one
  * that isn't on the host of the shard's primary. MODEL_NOBODY: there is none. */
 int spare_find_replica(const struct model *model, int shard);

@@ -142,6 +142,9 @@ Test(console_repairs, a_replica_is_emptied_only_with_precautions)
     cr_expect_eq(plan.steps[0].kind, PLAN_SAVE);
     cr_expect_eq(plan.nodes[plan.steps[0].node].address.port, 7001);
     plan_free(&plan);
+    model->nodes[replica]->figures.save_failed = true;
+    cr_expect_not(plan_full_sync(model, replica, &plan, &error));
+    model->nodes[replica]->figures.save_failed = false;
     strcpy(model->nodes[replica]->figures.version, "redis 8.6.0");
     set_directive(7004, "cluster-replica-validity-factor", "0");
     cr_expect_not(plan_full_sync(model, replica, &plan, &error));
