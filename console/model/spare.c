@@ -114,7 +114,7 @@ static bool spare_lags(const struct model_node *primary, const struct model_node
 
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
  * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents,
- * don't count. */
+ * don't count; nor do those that can't take over as well as this one. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];
@@ -126,6 +126,8 @@ static unsigned spare_count_others(const struct model *model, const struct model
         if (node != without && spare_works(node) &&
             model_missing_keys(model, node) <= model_missing_keys(model, without) &&
             spare_lags(primary, node) <= spare_lags(primary, without) &&
+            node->no_failover <= without->no_failover &&
+            capacity_loses_keys(node, primary) <= capacity_loses_keys(without, primary) &&
             model_node_has_skipped_writes(node) <= model_node_has_skipped_writes(without) &&
             json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
             count++;

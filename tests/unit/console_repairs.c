@@ -165,6 +165,9 @@ Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
     model->nodes[second]->lag = MODEL_FAR_BEHIND_BYTES;
     cr_expect_eq(spare_find_replica(model, shard), second);
     model->nodes[second]->lag = 0;
+    model->nodes[second]->no_failover = true;
+    cr_expect_eq(spare_find_replica(model, shard), second);
+    model->nodes[second]->no_failover = false;
     model->nodes[second]->figures.keys = 90;
     cr_expect_eq(spare_find_replica(model, shard), second);
     primary->keys = 90;
