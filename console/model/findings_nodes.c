@@ -311,7 +311,9 @@ static bool findings_may_end_script(const struct model *model, const struct mode
         return !node->replica;
     return recovery_last_known(node).replid[0] != '\0'
                ? recovery_has_followed(node, primary)
-               : primary->figures.replicas >= model_shard_replicas(model, primary->shard, replicas);
+               : primary->figures.keys > 0 &&
+                     primary->figures.replicas >=
+                         model_shard_replicas(model, primary->shard, replicas);
 }
 
 static void findings_find_busy(
