@@ -62,12 +62,23 @@ static void step_roles_on_info(
                            node_id_is_set(&operation->plan.nodes[node].replicas[0]);
         if (node == move->target)
             move->roles.target_volatile = is_volatile;
-        if (is_volatile && known[0] != '\0' && !bytes_is(id, known)) {
+        bool has_keys = strstr(reply->str, "\ndb") != NULL,
+             *had_keys = &move->roles.had_keys[node == move->target];
+        bool is_emptied =
+            *had_keys && !has_keys && node_id_is_set(&operation->plan.nodes[node].replicas[0]);
+        if (reply_field_number(info, "loading", 0) != 0 &&
+            !is_volatile) { /* its keys aren't known yet */
+            step_roles_answered(operation);
+            return;
+        }
+        *had_keys = has_keys;
+        if ((is_volatile || is_emptied) && known[0] != '\0' && !bytes_is(id, known)) {
             if (!move->failing) {
                 text_print(move->failure, sizeof move->failure,
-                    "%s restarted during the move and has no append-only file, so it may "
+                    "%s restarted during the move and has %s, so it may "
                     "lack keys that its replica has. Run slotctl check before you continue",
-                    step_node_name(operation, node));
+                    step_node_name(operation, node),
+                    is_volatile ? "no append-only file" : "no keys now");
                 move->failed_at = node;
             }
             move->failing = move->roles.replaced = true;

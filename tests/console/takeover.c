@@ -147,6 +147,29 @@ Test(console_takeover, a_move_waits_for_a_replica_that_was_added_meanwhile, LONG
     waitpid(pid, NULL, 0);
 }
 
+/* The replica has the keys of the remaining slots, but can't take over yet. */
+Test(console_takeover, a_move_stops_if_its_source_has_lost_its_append_only_file, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, source);
+    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    int status = 0;
+    slotctl_add_ballast(cluster, 0);
+    slotctl_wait_clean(cluster);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes reshard --to %d --range 0-999 --move-method keys --rate 100",
+            node_port(target), node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    node_pause(replica);
+    node_kill(source);
+    folder_remove(node_path(source, "appendonlydir"));
+    node_restart(source);
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 1, "%s", file_read(output, NULL));
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), source);
+}
+
 /* The offset up to which operation 1 has written to its target, or 0. */
 static int64_t recorded_offset(void)
 {
