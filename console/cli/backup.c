@@ -265,6 +265,9 @@ static void backup_print_plan(const struct backup *backup)
         if (model_has_surplus(backup->cli->model, backup->cli->model->nodes[i]))
             cli_print(backup->cli, "  warning: %s, and the backup may lack them\n",
                 recovery_describe_surplus(backup->cli->model, i).text);
+    for (unsigned i = 0; i < backup->cli->model->log.loss_count; i++)
+        cli_announce(backup->cli, "warning: %s. Keep your earlier backups",
+            backup->cli->model->log.losses[i].text);
     cli_set(backup->cli, "shards", shards);
     cli_set(backup->cli, "missing_slots", json_integer(slot_set_count(&backup->missing)));
     if (!slot_set_is_empty(&backup->missing))
@@ -590,5 +593,6 @@ const struct cli_command backup_command = {
     .completion = "@files",
     .fields = backup_fields,
     .reads = true,
+    .reports_losses = true,
     .run = backup_run,
 };

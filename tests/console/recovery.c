@@ -413,6 +413,8 @@ Test(console_recovery, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
     node_restart(target);
     cr_expect(wait_for(20000, slotctl_finds(options, "keys-lost", "warning", keys)), "%s",
         slotctl_output);
+    slotctl("%s -n backup %s/backup", options, scratch_folder());
+    cr_expect(slotctl_printed("Keep your earlier backups"), "%s", slotctl_output);
 }
 
 Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
