@@ -355,9 +355,11 @@ bool recovery_is_last_copy(const struct model *model, int replica)
     const struct model_node *node = model->nodes[replica],
                             *primary = recovery_find_diverged_primary(model, node);
     const struct model_figures *own = &node->figures;
-    return primary != NULL && (own->keys - own->expires > 2 * primary->figures.keys ||
-                                  recovery_has_gone_back(&primary->figures, own) ||
-                                  recovery_came_back_empty(primary, node));
+    if (primary == NULL || (node->syncs && !recovery_was_restarted(&primary->figures, own)))
+        return false; /* the shard may just have shrunk while the replica was away */
+    return own->keys - own->expires > 2 * primary->figures.keys ||
+           recovery_has_gone_back(&primary->figures, own) ||
+           recovery_came_back_empty(primary, node);
 }
 
 /* A replica of Redis or Valkey will replace its keys with whatever its primary is loading. slotd

@@ -681,6 +681,9 @@ Test(console_recovery, a_last_copy_counts_until_its_sync_has_replaced_it)
         307, "master_replid:old\r\nmaster_link_down_since_seconds:20\r\nmaster_sync_in_progress:1");
     fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
     expect_advice("last-copy", "let 7005 take over");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:900\r\n");
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "last-copy"), "clients have deleted the keys");
 }
 
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
