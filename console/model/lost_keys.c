@@ -179,8 +179,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
                 lost_keys_find_loss(model, shard, had, wall))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
             had->missing_since = had->missing_since != 0 ? had->missing_since : now;
-            if (now - had->missing_since < SETTLE_MS ||
-                recovery_find_last_copy(model, shard->primary) != MODEL_NOBODY)
+            if (now - had->missing_since < SETTLE_MS)
                 continue;
             had->loss.wall = wall;
             lost_keys_log(model, shard, had, slots);
