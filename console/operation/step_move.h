@@ -120,7 +120,8 @@ struct move_roles {
     bool target_silent;   /* it didn't answer the last request */
     bool target_volatile; /* it has no append-only file */
     char run_ids[2][NODE_ID_LEN + 1]; /* of source and target; empty: not known yet */
-    bool had_keys[2];                 /* at their last reply */
+    int64_t keys[2];                  /* at their last reply */
+    int64_t keys_done;                /* of the operation, at the last reply of the source */
 };
 
 /* Whether the last slot of the step may leave, see step_move_last.c. */

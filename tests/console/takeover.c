@@ -165,6 +165,7 @@ Test(console_takeover, a_move_stops_if_its_source_has_lost_its_append_only_file,
     node_kill(source);
     folder_remove(node_path(source, "appendonlydir"));
     node_restart(source);
+    node_text(source, "SET {06S}new 1");
     wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 1, "%s", file_read(output, NULL));
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), source);
