@@ -185,9 +185,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     else if (moved != MODEL_NOBODY)
         code = cli_fail(cli, CLI_PROBLEM,
             "this operation can't be %s, because %s seems to be in another shard now. Run the "
-            "command "
-            "yourself with a node of the intended shard; slotctl resume %u --forget removes the "
-            "operation from the list",
+            "command yourself with a node of the intended shard; slotctl resume %u --forget "
+            "removes the operation from the list",
             back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));

@@ -164,8 +164,7 @@ static void findings_find_last_copy(
         }
         finding_advise(finding,
             "%s%s%sunless clients have deleted these keys, %slet %s take over before you repair "
-            "its "
-            "connection: %s failover %s --takeover%s",
+            "its connection: %s failover %s --takeover%s",
             recovery_advise_on_siblings(model, index, i).text, room.text,
             room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);

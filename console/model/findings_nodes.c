@@ -333,11 +333,10 @@ static void findings_find_busy(
         else
             finding_advise(finding,
                 "its primary may have failed or changed during the script. When the script ends, "
-                "this replica may "
-                "replace its keys, or be elected without the writes that it has missed. So first "
-                "block its connections to the other nodes. "
-                "Then run %s exec %s, run SAVE on it, and copy its RDB file. Run slotctl check "
-                "again before you unblock it",
+                "this replica may replace its keys, or be elected without the writes that it has "
+                "missed. So first block its connections to the other nodes. Then run %s exec %s, "
+                "run SAVE on it, and copy its RDB file. Run slotctl check again before you unblock "
+                "it",
                 finding_command(model, node).text, kill);
     }
 }

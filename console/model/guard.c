@@ -615,8 +615,7 @@ static bool guard_check_take_over(
     if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
         return error_set(error,
             "%s still follows %s, which has been replaced, so a takeover would lose all writes "
-            "since then. "
-            "See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
+            "since then. See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
             "--accept-loss",
             finding_node_name(model, request->node).text, finding_node_name(model, primary).text,
             finding_node_name(model, request->node).text);

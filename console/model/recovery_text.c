@@ -217,8 +217,7 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
             model_node_is_loading(model->nodes[node])
                 ? "wait until %s has loaded its data"
                 : "make sure that the other nodes can connect to the cluster bus port of %s, "
-                  "without "
-                  "restarting it",
+                  "without restarting it",
             finding_node_name(model, node).text);
         return text;
     }

@@ -189,8 +189,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
         return error_set(rejoin->error,
             "replica %s may have newer keys than %s, but too few primaries can vote for it. "
             "Recover the others as slotctl check advises, or run slotctl failover %s --takeover; "
-            "then repeat this "
-            "command",
+            "then repeat this command",
             replica.text, finding_node_name(model, rejoin->node).text, replica.text);
     if (!plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
@@ -325,10 +324,9 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     if (may_lose && !rejoin->accepts_loss)
         return error_set(rejoin->error,
             "replica %s doesn't answer, and may have newer keys than %s. Copy its files, and stop "
-            "%s, "
-            "whose keys it would copy. Then bring the replica back, and follow the advice of "
-            "slotctl check. If it is "
-            "gone, or has lost its nodes.conf too, copy what is left of its files, and repeat this "
+            "%s, whose keys it would copy. Then bring the replica back, and follow the advice of "
+            "slotctl check. If it is gone, or has lost its nodes.conf too, copy what is left of "
+            "its files, and repeat this "
             "command with --accept-loss",
             finding_node_name(model, recovery.lost_replica).text, name.text, name.text);
     if (!plan_rejoin_check_election(rejoin, &recovery))

@@ -74,8 +74,8 @@ bool plan_remove_check_members(const struct model *model, int node, struct error
                 "%s is down and can't forget %s. With Redis, a shard can lose all its keys if that "
                 "member returns while another node has the address of the removed one. Recover or "
                 "remove the member first, as slotctl check advises. Or run the command with "
-                "--accept-loss, and don't reuse "
-                "the address until the member is back and has forgotten the ID %s",
+                "--accept-loss, and don't reuse the address until the member is back and has "
+                "forgotten the ID %s",
                 finding_node_name(model, i).text, finding_node_name(model, node).text,
                 model->nodes[node]->id.text);
     return true;
