@@ -625,6 +625,7 @@ Test(console_findings, finds_a_script_that_blocks_redis, LONG_TEST)
     struct node *busy[] = { primary, cluster_replica_of(cluster, cluster->nodes[1]) };
     struct client *clients[2];
     int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "key:", 30); /* an empty primary may have lost its keys in a restart */
     node_expect(primary, "l", "FUNCTION LOAD %s",
         "#!lua name=l\nredis.register_function('endless', function() while true do end end)");
     for (int i = 0; i < 2; i++)
