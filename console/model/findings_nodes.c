@@ -332,10 +332,11 @@ static void findings_find_busy(
             finding_set_kill(finding, model, node);
         else
             finding_advise(finding,
-                "its primary may have failed or changed during the script. When the script ends, "
-                "this replica may replace its keys, or be elected without the writes that it has "
-                "missed. So first block its connections to the other nodes. Then run %s exec %s, "
-                "run SAVE on it, and copy its RDB file. Run slotctl check again before you unblock "
+                "its primary may have failed or been replaced while the script was running. Once "
+                "the script ends, this replica may lose its keys in a full sync, or be elected "
+                "with stale data. So first block its connections to the other nodes. Then run %s "
+                "exec %s, run SAVE on it, and copy its RDB file. Run slotctl check again before "
+                "you unblock "
                 "it",
                 finding_command(model, node).text, kill);
     }

@@ -357,9 +357,9 @@ static void findings_find_surplus(
                 recovery_backup_describe_memory(model, i).text);
         else
             finding_advise(finding,
-                "%s: a full sync deletes such writes, so they are gone if the replica has had one "
-                "since the failover. If it still has them, fail over to the replica, and then "
-                "replace its former primary. If nobody needs them, run CONFIG RESETSTAT on the "
+                "%s: these writes are gone if the replica has done a full sync since the failover. "
+                "If it still has them, fail over to the replica, and then replace its former "
+                "primary. If nobody needs them, run CONFIG RESETSTAT on the "
                 "primary",
                 recovery_backup_describe_memory(model, i).text);
     }

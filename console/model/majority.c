@@ -79,8 +79,8 @@ bool majority_advise(
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
     struct error reason;
     error_set(&reason,
-        "once most primaries can vote, %s may be elected in place of %s, and keys would be lost "
-        "(%s)",
+        "once a majority of primaries can vote, %s may be elected in place of %s, and keys would "
+        "be lost (%s)",
         finding_node_name(model, recovery.replica).text, name.text,
         recovery_describe_copy(model, risk->primaries[other], &recovery).text);
     if (risk->count == 1)
@@ -93,8 +93,8 @@ bool majority_advise(
     return true;
 }
 
-/* The votes aren't counted: a primary that is busy, or that the replica has forgotten, seems to
- * have one. */
+/* This ignores how many votes are missing, because that count includes primaries that are busy with
+ * a script, or that the replica has forgotten. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error)
 {
     for (int i = 0; i < (int)model->node_count; i++) {

@@ -23,8 +23,8 @@ bool majority_endangers_others(
  * the majority. False: no other shard is at risk. */
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
-/* Whether a repair of this node may make more primaries vote, as CLUSTER MEET or SCRIPT KILL
- * can. If another shard would then elect an outdated replica, the error says what to do first. */
+/* Whether it is safe to run a repair on this node that can restore a vote, such as CLUSTER MEET or
+ * SCRIPT KILL. If another shard could then elect a stale replica, the error says what to do. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error);
 
 #endif

@@ -21,7 +21,7 @@ static void recovery_backup_add_details(
         buffer_printf(out, " (%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
             model_node_has_disk_error(node)
-                ? "; it has disk errors: block its connection to its primary, and fix them first"
+                ? "; first block its connection to the primary, and then fix its disk errors"
                 : "",
             strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0
                 ? "; SAVE requires replica-serve-stale-data yes"

@@ -216,8 +216,8 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
         text_print(text.text, sizeof text.text,
             model_node_is_loading(model->nodes[node])
                 ? "wait until %s has loaded its data"
-                : "make sure that the other nodes can connect to the cluster bus port of %s, "
-                  "without restarting it",
+                : "leave %s running, and make sure that the other nodes can connect to its cluster "
+                  "bus port",
             finding_node_name(model, node).text);
         return text;
     }

@@ -323,9 +323,10 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
         return plan_rejoin_refuse_guess(rejoin, recovery.replica);
     if (may_lose && !rejoin->accepts_loss)
         return error_set(rejoin->error,
-            "replica %s doesn't answer, and may have newer keys than %s. Copy its files, and stop "
-            "%s, whose keys it would copy. Then bring the replica back, and follow the advice of "
-            "slotctl check. If it is gone, or has lost its nodes.conf too, copy what is left of "
+            "replica %s doesn't answer, and may have newer keys than %s. Back up its files, and "
+            "stop %s so that the replica can't sync from it. Then bring the replica back, and "
+            "follow the advice of slotctl check. If it is gone, or has lost its nodes.conf too, "
+            "copy what is left of "
             "its files, and repeat this "
             "command with --accept-loss",
             finding_node_name(model, recovery.lost_replica).text, name.text, name.text);

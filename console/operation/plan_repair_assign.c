@@ -339,8 +339,8 @@ static void plan_repair_note_loss(const struct repair *repair)
     struct recovery recovery = recovery_find(model, owner, MODEL_NOBODY);
     if (!recovery.has_ended)
         plan_note(repair->plan,
-            "make sure that %s isn't running: if it is only cut off, it will also delete the keys "
-            "that are only in its memory",
+            "make sure that %s isn't running: if it is merely unreachable, it will also lose its "
+            "unsaved keys when it reconnects",
             finding_node_name(model, owner).text);
     for (unsigned h = 0; h < recovery.other_count; h++)
         if (recovery.others[h].has_moved || recovery.others[h].place == RECOVERY_IN_MEMORY)

@@ -46,9 +46,9 @@ bool plan_repair_save(const struct repair *repair)
     int node = model_find_id(repair->model, &repair->finding->node);
     int primary = node != MODEL_NOBODY ? plan_primary_of(repair->model, node) : MODEL_NOBODY;
     if (primary != MODEL_NOBODY && recovery_find_last_copy(repair->model, primary) != MODEL_NOBODY)
-        return error_set(
-            repair->error, "the disk error may be all that keeps a replica from deleting the last "
-                           "copy of its shard's keys: first follow the advice for last-copy");
+        return error_set(repair->error,
+            "a replica has the last copy of this shard's keys, and fixing a disk error could start "
+            "the sync that deletes them: first follow the advice for last-copy");
     if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);

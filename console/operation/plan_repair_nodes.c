@@ -93,7 +93,7 @@ bool plan_repair_meet(const struct repair *repair)
         (model_is_forgotten(model, stranger) ||
             recovery_find(model, primary, stranger).copy != RECOVERY_FULL_COPY))
         return error_set(repair->error,
-            "once the other nodes know %s, they could elect it, whatever data it has. First "
+            "once the other nodes know %s, they could elect it even if its data is stale. First "
             "recover its primary %s, as slotctl check advises",
             finding_node_name(model, stranger).text, finding_node_name(model, primary).text);
     if (!majority_permits_votes(model, stranger, repair->error))

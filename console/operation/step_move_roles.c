@@ -62,7 +62,7 @@ static int64_t step_roles_count_keys(const char *info)
 }
 
 /* The slots of a node that has lost keys in a restart must stay, so that its replica can take over
- * with them. A node that is loading its data reports neither its keys nor its append-only file. */
+ * with them. A node that is loading its data reports neither its keys nor aof_enabled. */
 static void step_roles_check_restart(
     struct operation *operation, int node, struct bytes info, struct bytes id)
 {

@@ -199,8 +199,8 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
     struct slot_set mergeable = action_mergeable_slots(finding);
     struct error ignored;
     /* Such a plan may still be refused once the keys have been counted. */
-    const char *promise =
-        safe && plan_repair_needs_keys(finding) ? "only if no keys are lost" : "no keys are lost";
+    const char *promise = safe && plan_repair_needs_keys(finding) ? "refused if keys would be lost"
+                                                                  : "no keys are lost";
     if (has_reason)
         choice_dialog_add_row(dialog, REPAIR_REASON, -1, "Repair the cause: show the options");
     else if (safe)

@@ -332,9 +332,9 @@ static bool aof_files_check_history(
                                                                           : NULL;
     return orphan == NULL || aof_files_size(files, orphan->name) <= 0 ||
            error_set(error,
-               "the manifest %s.manifest lists %s/%s as history (type h), but shows no rewrite "
-               "that has replaced it. Restore the manifest, or move the file away to start without "
-               "its data",
+               "the manifest %s.manifest lists %s/%s as history (type h), but it is unclear "
+               "whether a rewrite has replaced that file. Restore the manifest, or move the file "
+               "away to start without its data",
                files->filename, files->dirname, orphan->name);
 }
 
