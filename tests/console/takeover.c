@@ -179,25 +179,26 @@ static int64_t recorded_offset(void)
     return field != NULL ? atoll(strchr(field, ':') + 1) : 0;
 }
 
-/* The replica of the target loses its connection during the move of these slots. */
+/* The replica of the target loses its connection before the first keys of these slots arrive. */
 static void expect_loss_to_be_reported(const char *slots)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
-    struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, target);
     const char *output = scratch_printf("%s/reshard", scratch_folder());
     int port = cluster_first_port(cluster);
     cluster_fill(cluster, "k", 10000);
-    for (int i = 0; i < 300; i++)
-        node_expect(cluster->nodes[0], "OK", "SET {06S}%d v", i); /* slot 0 */
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
     slotctl_wait_clean(cluster);
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
-    int64_t keys = node_integer(target, "DBSIZE");
-    pid_t pid = slotctl_start(output,
-        scratch_printf("-p %d --yes reshard --to %d --range %s --move-method keys --rate 100", port,
-            node_port(target), slots));
-    wait_until(30000, node_integer(target, "DBSIZE") > keys);
+    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE"); /* holds the first MIGRATE */
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range %s --move-method keys", port,
+                    node_port(target), slots));
+    wait_until(30000, strstr(node_text(source, "CLUSTER NODES"), "[0->-") != NULL);
     node_expect(replica, "1", "CLIENT KILL TYPE master");
-    /* The replica may have the first batch, even if it has not confirmed it. */
+    wait_until(20000, node_info_is(target, "connected_slaves", "0"));
+    node_expect(source, "OK", "CLIENT UNPAUSE");
     wait_until(30000, recorded_offset() > node_info_number(replica, "slave_repl_offset"));
     wait_until(30000, has_text(output, "until a replica of"));
     node_pause(replica); /* so that it isn't elected yet */
