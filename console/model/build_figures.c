@@ -43,6 +43,7 @@ static const struct {
     { "master_last_io_seconds_ago", offsetof(struct model_figures, link_idle) },
     { "loading_eta_seconds", offsetof(struct model_figures, loading_left) },
     { "repl_backlog_size", offsetof(struct model_figures, backlog_size) },
+    { "total_net_repl_input_bytes", offsetof(struct model_figures, replicated) },
     { "sync_full", offsetof(struct model_figures, full_syncs) },
     { "sync_partial_ok", offsetof(struct model_figures, partial_syncs) },
     { "min_slaves_good_slaves", offsetof(struct model_figures, good_replicas) },

@@ -245,11 +245,27 @@ static enum recovery_copy recovery_copy_of(
     return figures->keys > 0 ? RECOVERY_OLD_COPY : RECOVERY_NO_COPY;
 }
 
+/* How much of the replica's stream the primary lacks; 0 or less: nothing, or it isn't known. */
+static int64_t recovery_count_missed_bytes(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    return strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0
+               ? replica->offset + 1 - primary->second_offset
+               : 0;
+}
+
+/* Whether the primary has been started since the replica was last connected. A replica that can't
+ * say when that was has been restarted, too, or was the primary before a failover. In the second
+ * case, its successor has received data as a replica. */
 static bool recovery_was_restarted(
     const struct model_figures *primary, const struct model_figures *replica)
 {
-    return replica->link_down_for >= 0 &&
-           primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
+    if (replica->link_down_for >= 0)
+        return primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
+    return primary->replicated == 0 &&
+           (recovery_count_missed_bytes(primary, replica) > 0 ||
+               (replica->replicated == 0 &&
+                   primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS));
 }
 
 /* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
@@ -267,15 +283,6 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
     return recovery_was_restarted(its, &replica->figures) &&
            strcmp(its->replid2, replica->figures.replid) != 0 &&
            (its->keys == 0 || recovery_started_empty(primary));
-}
-
-/* How much of the replica's stream the primary lacks; 0 or less: nothing, or it isn't known. */
-static int64_t recovery_count_missed_bytes(
-    const struct model_figures *primary, const struct model_figures *replica)
-{
-    return strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0
-               ? replica->offset + 1 - primary->second_offset
-               : 0;
 }
 
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica

@@ -686,6 +686,33 @@ Test(console_recovery, a_last_copy_counts_until_its_sync_has_replaced_it)
     cr_expect_null(fake_cluster_finding(model, "last-copy"), "clients have deleted the keys");
 }
 
+/* As after a power failure. The replica hasn't been connected since its own start. */
+Test(console_recovery, a_restarted_replica_can_be_the_last_copy)
+{
+    static const char empty[] = "uptime_in_seconds:4\r\n",
+                      older[] = "uptime_in_seconds:90\r\nmaster_replid2:old\r\nsecond_repl_offset:"
+                                "50\r\ndb0:keys=300,expires=0\r\n";
+    set_replica(307, "master_replid:old\r\nuptime_in_seconds:3\r\nmaster_sync_in_progress:"
+                     "1\r\ntotal_net_repl_input_bytes:0");
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\nmaster_replid:new\r\n");
+    for (int i = 0; i < 4; i++) {
+        bool was_promoted = i >= 2;
+        fake_cluster_say(model, 7001,
+            scratch_printf("master_replid:new\r\n%stotal_net_repl_input_bytes:%d\r\n",
+                i % 2 == 0 ? empty : older, was_promoted ? 500 : 0));
+        fake_cluster_update(model);
+        cr_expect_eq(fake_cluster_finding(model, "last-copy") == NULL, was_promoted, "case %d", i);
+    }
+    struct plan plan;
+    struct error error;
+    cr_assert(
+        plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        "%s", error.text);
+    cr_expect_not(plan_failover_check_consent(model, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "run SAVE on both nodes"), "%s", error.text);
+    plan_free(&plan);
+}
+
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
 {
     for (int r = 0; r < 2; r++)
