@@ -263,7 +263,7 @@ static json_t *operation_about_without_aof(const struct plan *plan)
 {
     json_t *nodes = json_object();
     for (int i = 0; i < (int)plan->node_count; i++)
-        if (plan_risks_restart(plan, i))
+        if (plan->nodes[i].lacks_aof && plan_moves_keys_of(plan, i))
             json_object_set_new(nodes, plan->nodes[i].id.text, json_true());
     return nodes;
 }

@@ -49,12 +49,17 @@ struct slot_set plan_named_slots(const struct plan *plan)
     return slots;
 }
 
-bool plan_risks_restart(const struct plan *plan, int node)
+bool plan_node_has_restarted(const struct plan_node *node, struct bytes run_id)
+{
+    return node->run_id[0] != '\0' && run_id.len > 0 && !bytes_is(run_id, node->run_id);
+}
+
+bool plan_moves_keys_of(const struct plan *plan, int node)
 {
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
         if (step->kind == PLAN_MOVE && (step->node == node || step->peer == node))
-            return plan->nodes[node].lacks_aof;
+            return true;
     }
     return false;
 }

@@ -297,8 +297,10 @@ const char *plan_measure_name(enum plan_measure measure);
 void plan_moved_slots(const struct plan *plan, struct slot_set *slots);
 /* The slots that any step names. */
 struct slot_set plan_named_slots(const struct plan *plan);
-/* Whether keys move from or to this node of the plan, and a restart could lose them. */
-bool plan_risks_restart(const struct plan *plan, int node);
+/* Whether the node had another run ID when the plan was made; false if either is empty. */
+bool plan_node_has_restarted(const struct plan_node *node, struct bytes run_id);
+/* Whether keys move from or to this node of the plan. */
+bool plan_moves_keys_of(const struct plan *plan, int node);
 /* The slots that a node of the plan gives away. */
 struct slot_set plan_leaving_slots(const struct plan *plan, int node);
 unsigned plan_slot_count(const struct plan *plan);

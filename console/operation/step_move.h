@@ -114,14 +114,11 @@ struct move_replicas {
 /* Whether source and target are still primaries, see step_move_roles.c. Times are client_now(). */
 struct move_roles {
     int64_t asked_at, known_at;
-    unsigned unanswered;  /* 0: no request is pending */
-    unsigned rounds;      /* of requests in a row */
-    bool replaced;        /* one of them was replaced, or has lost its data; the step is failing */
-    bool target_silent;   /* it didn't answer the last request */
-    bool target_volatile; /* it has no append-only file */
-    char run_ids[2][NODE_ID_LEN + 1]; /* of source and target; empty: not known yet */
-    int64_t keys[2];                  /* at their last reply */
-    int64_t keys_done;                /* of the operation, at the last reply of the source */
+    unsigned unanswered; /* 0: no request is pending */
+    unsigned rounds;     /* of requests in a row */
+    bool replaced;       /* one of them was replaced, or has restarted; the step is failing */
+    bool restarted;      /* a restart is the reported failure */
+    bool target_silent;  /* it didn't answer the last request */
 };
 
 /* Whether the last slot of the step may leave, see step_move_last.c. */
@@ -315,6 +312,9 @@ bool step_move_replicas_missed(const struct moving_slot *slot);
 bool step_roles_are_known(struct operation *operation);
 /* Looks for a takeover in the view of any node, and sets roles.replaced. */
 void step_roles_check_view(struct operation *operation, const struct model_view *view);
+/* Fails the step if this end has a replica, and another run ID than in the plan. Its slots must
+ * stay, so that the replica can still take over with them. */
+void step_roles_check_run_id(struct operation *operation, int node, struct bytes run_id);
 
 /* --- step_move_last.c --- */
 
@@ -349,7 +349,8 @@ bool step_count_is_done(struct operation *operation);
  * logs them and adds them to the whole, and then calls `next` with the whole. False: there is
  * nothing to ask, and `next` isn't called. Asks at most once for each part. */
 bool step_count_ask_evictions(struct operation *part, void (*next)(struct operation *whole));
-/* Sets whole->restarted if the node has another run ID than in the plan, see plan_risks_restart. */
+/* Sets whole->restarted if keys move from or to the node, and it has another run ID than in the
+ * plan. */
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id);
 void step_count_free(struct move_count *count);
 

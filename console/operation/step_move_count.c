@@ -164,8 +164,7 @@ void step_count_check_run_id(struct operation *operation, int node, struct bytes
 {
     struct operation *whole = operation->whole;
     const struct plan_node *planned = &whole->plan.nodes[node];
-    if (planned->run_id[0] != '\0' && run_id.len > 0 && !bytes_is(run_id, planned->run_id) &&
-        plan_risks_restart(&whole->plan, node))
+    if (plan_node_has_restarted(planned, run_id) && plan_moves_keys_of(&whole->plan, node))
         whole->restarted = planned;
 }
 
@@ -176,6 +175,8 @@ static void step_count_read_run_id(struct operation *operation, int node, struct
     if (!reply_field(info, "run_id", &id) || id.len != NODE_ID_LEN)
         return;
     step_count_check_run_id(operation, node, id);
+    if (!count->begun) /* otherwise all slots have moved */
+        step_roles_check_run_id(operation, node, id);
     if (node != operation->move->target)
         return;
     count->has_restarted |= count->run_id[0] != '\0' && !bytes_is(id, count->run_id);

@@ -125,14 +125,24 @@ static void step_replicas_give_up(struct operation *operation, int64_t waited)
     step_replicas_go_on(operation);
 }
 
+static int step_replicas_find_target(const struct operation *operation)
+{
+    return model_find_id(
+        operation->options.model, &operation->plan.nodes[operation->move->target].id);
+}
+
 static void step_replicas_look_again(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct move_replicas *replicas = &move->replicas;
+    int target = step_replicas_find_target(operation);
+    if (target != MODEL_NOBODY) /* after a restart, catching up could delete the last copy */
+        step_roles_check_run_id(
+            operation, move->target, bytes_of(operation->options.model->nodes[target]->run_id));
     int64_t waited = client_now() - replicas->since;
     struct timeval wait = { 0, replicas->look_ms * 1000 };
     replicas->look_ms = replicas->look_ms < LOOK_MAX_MS / 2 ? 2 * replicas->look_ms : LOOK_MAX_MS;
-    if (waited >= TELL_MS && !replicas->told) {
+    if (waited >= TELL_MS && !replicas->told && !move->roles.replaced) {
         replicas->told = true;
         step_log(operation,
             "waiting until a replica of %s catches up: if it failed now, the keys just moved would "
@@ -187,12 +197,6 @@ static void step_replicas_ask_one(
     replica->asked = true;
     client_node_send_words(replica->connection, operation->options.request_ms,
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
-}
-
-static int step_replicas_find_target(const struct operation *operation)
-{
-    return model_find_id(
-        operation->options.model, &operation->plan.nodes[operation->move->target].id);
 }
 
 /* A replica that has lost its connection can still be elected for a while. */

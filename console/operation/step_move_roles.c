@@ -17,8 +17,6 @@
 #include "console/client/reply.h"
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
-#include <inttypes.h>
-#include <stdio.h>
 
 enum {
     /* How long the replies are valid. If one took longer, the other may be outdated: both nodes are
@@ -50,52 +48,23 @@ static void step_roles_check(struct operation *operation, const struct model_vie
     }
 }
 
-/* The keys of all databases. INFO has a line like "db0:keys=5,expires=0" for each. */
-static int64_t step_roles_count_keys(const char *info)
-{
-    int64_t keys = 0, count;
-    for (const char *line = info; (line = strstr(line, "\ndb")) != NULL; line++)
-        keys += sscanf(line, "\ndb%*u:keys=%" SCNd64, &count) == 1 && count > 0 && count < INT32_MAX
-                    ? count
-                    : 0;
-    return keys;
-}
-
-/* The slots of a node that has lost keys in a restart must stay, so that its replica can take over
- * with them. A node that is loading its data reports neither its keys nor aof_enabled. */
-static void step_roles_check_restart(
-    struct operation *operation, int node, struct bytes info, struct bytes id)
+/* Even an append-only file may have been lost, or be an old one. The key count doesn't show that,
+ * because it includes keys of slots that have left since. */
+void step_roles_check_run_id(struct operation *operation, int node, struct bytes run_id)
 {
     struct step_move *move = operation->move;
     const struct plan_node *planned = &operation->plan.nodes[node];
-    bool is_target = node == move->target, has_replica = node_id_is_set(&planned->replicas[0]),
-         is_loading = reply_field_number(info, "loading", 0) != 0;
-    bool is_volatile =
-        has_replica &&
-        (is_loading ? planned->lacks_aof : reply_field_number(info, "aof_enabled", 0) == 0);
-    if (is_loading && !is_volatile)
+    if (!plan_node_has_restarted(planned, run_id) || !node_id_is_set(&planned->replicas[0]))
         return;
-    char *known = move->roles.run_ids[is_target];
-    int64_t keys = step_roles_count_keys(info.data), done = (int64_t)operation->whole->keys_done,
-            expected = move->roles.keys[is_target] - (is_target ? 0 : done - move->roles.keys_done);
-    bool has_shrunk = has_replica && keys < expected - expected / 10;
-    if ((is_volatile || has_shrunk) && known[0] != '\0' && !bytes_is(id, known)) {
-        if (!move->failing) {
-            text_print(move->failure, sizeof move->failure,
-                "%s restarted during the move and has %s, so it may lack keys that its replica "
-                "has. Run slotctl check before you continue",
-                step_node_name(operation, node),
-                is_volatile ? "no append-only file" : "fewer keys now");
-            move->failed_at = node;
-        }
-        move->failing = move->roles.replaced = true;
+    if (!move->failing) {
+        text_print(move->failure, sizeof move->failure,
+            "%s has restarted since the plan was made, so it may lack keys that its replica has. "
+            "Run slotctl check before you continue",
+            planned->name);
+        move->failed_at = node;
+        move->roles.restarted = true;
     }
-    memcpy(known, id.data, NODE_ID_LEN);
-    move->roles.keys[is_target] = keys;
-    if (is_target)
-        move->roles.target_volatile = is_volatile;
-    else
-        move->roles.keys_done = done;
+    move->failing = move->roles.replaced = true;
 }
 
 static void step_roles_on_info(
@@ -104,9 +73,8 @@ static void step_roles_on_info(
     struct bytes info, id;
     if (node == operation->move->target)
         operation->move->roles.target_silent = reply == NULL;
-    if (error == NULL && reply_text(reply, &info) && reply_field(info, "run_id", &id) &&
-        id.len == NODE_ID_LEN)
-        step_roles_check_restart(operation, node, info, id);
+    if (error == NULL && reply_text(reply, &info) && reply_field(info, "run_id", &id))
+        step_roles_check_run_id(operation, node, id);
     step_roles_answered(operation);
 }
 
@@ -162,15 +130,16 @@ static void step_roles_answered(struct operation *operation)
 
 static void step_roles_ask(struct operation *operation)
 {
-    static const struct bytes argv[] = { { "CLUSTER", 7 }, { "NODES", 5 } }, info = { "INFO", 4 };
+    static const struct bytes argv[] = { { "CLUSTER", 7 }, { "NODES", 5 } },
+                              info[] = { { "INFO", 4 }, { "server", 6 } };
     struct step_move *move = operation->move;
     move->roles.unanswered = 4;
     move->roles.rounds++;
     move->roles.asked_at = client_now();
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, 1, SOURCE_MS, step_roles_on_info,
-        NULL, &info, 1);
+        NULL, info, 2);
     step_ask(operation, move->target, 1, operation->options.request_ms, step_roles_on_info, NULL,
-        &info, 1);
+        info, 2);
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, 1, SOURCE_MS, step_roles_on_nodes,
         NULL, argv, 2);
     step_ask(operation, move->target, 1, operation->options.request_ms, step_roles_on_nodes, NULL,

@@ -684,7 +684,7 @@ void step_move_slot_take(struct moving_slot *slot)
         slot->awaits_roles = true;
     } else if (move->roles.replaced) {
         step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
-    } else if (move->roles.target_volatile && move->roles.target_silent) {
+    } else if (move->roles.target_silent) { /* it may be restarting */
         step_slot_take_later(slot, "it doesn't answer");
     } else {
         slot->viewed_at = client_wall_clock();

@@ -134,9 +134,9 @@ static struct finding_text step_parts_describe_restart(struct operation *operati
     }
     if (operation->restarted != NULL)
         text_print(text.text, sizeof text.text,
-            "; %s has restarted and has no append-only file, so it may have lost keys in any of "
-            "its slots",
-            operation->restarted->name);
+            "; %s has restarted%s, so it may have lost keys in any of its slots",
+            operation->restarted->name,
+            operation->restarted->lacks_aof ? " and has no append-only file" : "");
     return text;
 }
 
@@ -169,7 +169,10 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
     else
         step_write_resume(operation, entry);
     step_end(operation, OPERATION_FAILED, "%s%s%s", part->report.text,
-        step_parts_describe_restart(operation).text, step_parts_describe_evictions(operation).text);
+        move->roles.restarted && !move->count.are_lost
+            ? ""
+            : step_parts_describe_restart(operation).text,
+        step_parts_describe_evictions(operation).text);
 }
 
 static void step_parts_end_cancelled(struct operation *operation)

@@ -331,7 +331,7 @@ Test(atomic_peers, valkey_is_checked_for_each_batch, LONG_TEST)
     node_restart(target);
     cluster_wait_ok(cluster, LIMIT);
     kill(pid, SIGCONT);
-    expect_held_reshard_fails(pid, "restarted during the move");
+    expect_held_reshard_fails(pid, "has restarted since the plan");
     cr_expect_eq(cluster_owner_of_slot(cluster, 264), source);
 }
 

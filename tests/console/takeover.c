@@ -171,6 +171,25 @@ Test(console_takeover, a_move_stops_if_its_source_has_lost_its_append_only_file,
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), source);
 }
 
+/* The same holds for a step of a rebalance that waits for earlier ones. */
+Test(console_takeover, a_move_does_not_begin_if_an_end_has_restarted_since_the_plan, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    cluster_fill(cluster, "k", 1000);
+    for (int end = 0; end < 2; end++) {
+        slotctl_wait_clean(cluster);
+        slotctl_hold(scratch_printf(
+            "-p %d reshard --to %d --range 0-999", node_port(target), node_port(target)));
+        node_stop(cluster->nodes[end]);
+        node_restart(cluster->nodes[end]);
+        cluster_wait_ok(cluster, 20000);
+        cr_expect(slotctl_release() == 1 && slotctl_printed("has restarted since the plan"), "%s",
+            slotctl_output);
+        cr_expect_eq(cluster_owner_of_slot(cluster, 0), source);
+    }
+}
+
 /* The offset up to which operation 1 has written to its target, or 0. */
 static int64_t recorded_offset(void)
 {
