@@ -38,7 +38,8 @@ struct backup_shard {
     char source_name[64], version[MODEL_VERSION_MAX];
     struct address primary_address, source_address;
     bool from_replica;
-    uint64_t epoch; /* of the primary */
+    uint64_t epoch;               /* of the primary */
+    char run_id[NODE_ID_LEN + 1]; /* of the primary */
     struct slot_set slots;
     int64_t expected;   /* key count reported by the primary */
     int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
@@ -153,6 +154,7 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
         .slots = primary->slots,
         .expected = primary->figures.keys,
         .fd = -1 };
+    memcpy(copy->run_id, primary->run_id, sizeof copy->run_id);
     snprintf(copy->letter, sizeof copy->letter, "%s", shard->letter);
     snprintf(copy->file, sizeof copy->file, "shard-%s.rdb", shard->letter);
     backup_set_source(copy, model, backup_choose_source(backup, model, shard->primary));
@@ -189,10 +191,28 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
                format_slots(&disputed).text);
 }
 
+/* Whether the primary has failed or restarted since its shard was copied. The file may then be the
+ * last copy of the keys, so the backup must not start over. */
+static bool backup_has_outlived(
+    const struct backup *backup, const struct model *model, const struct node_id *primary)
+{
+    int index = model_find_id(model, primary);
+    for (size_t i = 0; i < backup->count && index != MODEL_NOBODY; i++) {
+        const struct backup_shard *shard = &backup->shards[i];
+        if (node_id_equal(&shard->primary, primary))
+            return 2 * shard->keys >= shard->expected &&
+                   (!model_node_responds(model->nodes[index]) ||
+                       strcmp(model->nodes[index]->run_id, shard->run_id) != 0);
+    }
+    return false;
+}
+
 /* A copy of a primary that has lost its data would look like a complete backup. */
 static bool backup_look_at_replicas(struct backup *backup, const struct model *model)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
+        if (backup_has_outlived(backup, model, &model->nodes[i]->primary))
+            continue;
         if (recovery_is_last_copy(model, i))
             return error_set(&backup->error,
                 "%s, so a backup would lack data: see slotctl check, and try again afterwards",
@@ -215,11 +235,11 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
 static bool backup_choose(struct backup *backup)
 {
     const struct model *model = backup->cli->model;
+    backup->count = 0;
     if (!backup_look_at_slots(backup, model) || !backup_look_at_replicas(backup, model))
         return false;
     free(backup->shards);
     backup->shards = memory_alloc_zeroed(model->shard_count, sizeof *backup->shards);
-    backup->count = 0;
     for (size_t i = 0; i < model->shard_count; i++)
         if (model->shards[i].slot_count > 0 && model->shards[i].primary != MODEL_NOBODY)
             backup_add_shard(backup, model, (int)i);
@@ -411,7 +431,9 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     int index = model_find_id(model, &shard->primary);
     return index != MODEL_NOBODY && model->nodes[index]->config_epoch == shard->epoch &&
            memcmp(&model->nodes[index]->slots, &shard->slots, sizeof shard->slots) == 0 &&
-           backup_count_migrations(shard) == shard->migrations;
+           (backup_has_outlived(shard->backup, model, &shard->primary) ||
+               (strcmp(model->nodes[index]->run_id, shard->run_id) == 0 &&
+                   backup_count_migrations(shard) == shard->migrations));
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)
@@ -424,9 +446,9 @@ static bool backup_slots_are_as_before(struct backup *backup)
     bool same = model->open == 0;
     for (size_t i = 0; i < backup->count; i++)
         same = same && backup_shard_is_as_before(&backup->shards[i], model);
-    return same ||
-           error_set(&backup->error, "slots were moved or a replica took over during the backup: "
-                                     "it was aborted, because keys could be missing");
+    return same || error_set(&backup->error,
+                       "slots were moved, or a primary was replaced or restarted during the "
+                       "backup: it was aborted, because keys could be missing");
 }
 
 /* --- the whole backup --- */

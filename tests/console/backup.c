@@ -831,6 +831,24 @@ Test(console_backup, begins_anew_when_slots_move)
     node_expect(one, "1000", "DBSIZE");
 }
 
+/* Its file has the last copy of the keys. */
+Test(console_backup, a_primary_may_fail_after_it_has_been_copied, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
+    struct node *first = cluster->nodes[0], *slow = cluster->nodes[1];
+    int status;
+    cluster_fill(cluster, "key:", 1000);
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    pid_t pid = slotctl_start(
+        folder("backup.out"), scratch_printf("-p %d backup %s", node_port(slow), folder("b")));
+    wait_until(20000, strstr(node_log(first), "Connection with replica 127.0.0.1:0 lost") != NULL);
+    node_kill(first);
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("backup.out"), NULL);
+    cr_expect(status == 0 && strstr(output, "saved 1,000 keys") != NULL, "%s", output);
+}
+
 /* A key is on another node for a while, but no owner and no epoch changes. */
 Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
 {
