@@ -193,6 +193,9 @@ static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes
         const struct model_node *node = model->nodes[r];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool restarts = rolling_includes(nodes, &node->id);
+        if (recovery_is_last_copy(model, r)) /* rolling would wait for the sync that deletes it */
+            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check",
+                recovery_describe_last_copy(model, r).text);
         if (primary == MODEL_NOBODY || (!restarts && !rolling_includes(nodes, &node->primary)))
             continue;
         if (program != NULL && !to_slotd && model->nodes[primary]->figures.json_used)
