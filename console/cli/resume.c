@@ -177,8 +177,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
     else if (back && emptied != MODEL_NOBODY)
         code = cli_fail(cli, CLI_PROBLEM,
-            "this operation can't be undone, because %s has given away all its slots, and is in "
-            "another shard now. To restore its shard, remove the node, add it as a primary, and "
+            "this operation can't be undone, because %s, which was to give away all its slots, is "
+            "in another shard now. To restore its shard, remove the node, add it as a primary, and "
             "run slotctl rebalance or reshard; slotctl resume %u --forget removes the operation "
             "from the list",
             finding_node_name(cli->model, emptied).text, entry->number);

@@ -47,8 +47,9 @@ bool plan_repair_save(const struct repair *repair)
     int primary = node != MODEL_NOBODY ? plan_primary_of(repair->model, node) : MODEL_NOBODY;
     if (primary != MODEL_NOBODY && recovery_find_last_copy(repair->model, primary) != MODEL_NOBODY)
         return error_set(repair->error,
-            "a replica has the last copy of this shard's keys, and fixing a disk error could start "
-            "the sync that deletes them: first follow the advice for last-copy");
+            "a replica has the last copy of this shard's keys. A save could "
+            "overwrite an older file that has them, too, or allow the sync that "
+            "deletes them: first follow the advice for last-copy");
     if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);
