@@ -26,8 +26,7 @@ static int64_t capacity_count_evicted(
     const struct model_node *node, struct capacity_arrival arrival)
 {
     const struct model_figures *own = &node->figures;
-    if (arrival.keys <= 0 || own->keys < 0 ||
-        strncmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) != 0)
+    if (arrival.keys <= 0 || own->keys < 0 || !setting_evicts_any_key(&node->settings))
         return 0;
     int64_t excess = finding_counted_memory(node) + arrival.bytes - own->memory_max,
             bytes = arrival.bytes + (own->keys > 0 && own->dataset > 0 ? own->dataset : 0);

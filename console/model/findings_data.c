@@ -217,12 +217,6 @@ static bool findings_has_keeper(const struct model *model, int primary)
     return false;
 }
 
-/* If keys may be evicted, the application can do without them. */
-static bool findings_is_cache(const struct model_node *node)
-{
-    return strncmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) == 0;
-}
-
 static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -257,7 +251,7 @@ static void findings_find_unsaved(
         else
             finding_advise(finding, "%s%s config set appendonly yes --rewrite", caution,
                 finding_command(model, node).text);
-        if (findings_is_cache(node))
+        if (setting_evicts_any_key(&node->settings)) /* the application can do without them */
             finding->severity = FINDING_NOTE;
     }
 }

@@ -215,3 +215,8 @@ bool setting_has_wrong_password(const struct model_settings *own, const struct m
            its->values[SETTING_PASSWORD][0] != '\0' &&
            strcmp(own->values[SETTING_PRIMARY_PASSWORD], its->values[SETTING_PASSWORD]) != 0;
 }
+
+bool setting_evicts_any_key(const struct model_settings *settings)
+{
+    return strncmp(settings->values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) == 0;
+}
