@@ -12,9 +12,10 @@
  * their slots. Where the same request can lead to different commands, "identity" replaces
  * "continue" in the comparison of two operations. "only_keys" marks a repair that moves keys to the
  * owner of their slots, so that the slots don't show whether it is finished. "without_aof" is
- * {ID: true} for such ends of moves. "writes_keys" marks an import or a restore,
- * which may not run twice at once on one cluster; a restore also has "primaries". "keeps" is
- * {ID: SLOT} with a slot that stays with that primary, by which its shard is recognized later. */
+ * {ID: true} for the ends of moves that have no append-only file. "writes_keys" marks an import or
+ * a restore, which may not run twice at once on one cluster; a restore also has "primaries".
+ * "keeps" is {ID: SLOT} with a slot that stays with that primary, by which its shard is recognized
+ * later. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H
 #define CONSOLE_OPERATION_OPERATION_ABOUT_H
 
@@ -35,12 +36,19 @@ json_t *operation_about_command(const char *name, const char *summary, json_t *l
 json_t *operation_about_without_password(json_t *about);
 /* Whether it has all members, with the right types. */
 bool operation_about_is_valid(const json_t *about);
+/* Whether a JSON array of strings contains this node ID. */
+bool operation_about_has(const json_t *ids, const char *id);
+/* The "slots" of an operation or of one of its steps; empty if they are invalid. */
+struct slot_set operation_about_slots(const json_t *object);
 /* Whether the two conflict. If so, `what` says where: "slots 5-9", or "nodes". */
 bool operation_about_collide(const json_t *one, const json_t *other, char *what, size_t size);
 /* Whether it does all that remains of an earlier operation: it has the same commands, or runs the
  * same "for_each_node" command on all nodes that the earlier one changes, in any order, and
  * includes the "full_sync" of a node that the earlier one has left undone. */
 bool operation_about_repeats(const json_t *about, const json_t *earlier);
+
+/* --- operation_about_cluster.c --- */
+
 /* Whether the operation ran on the cluster of this model. */
 bool operation_about_is_of(const json_t *about, const struct model *model);
 /* The commands of "continue" or "back". Where a replica has taken over from a node,
