@@ -146,6 +146,15 @@ static void findings_find_last_copy(
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
+        if (model->nodes[i]->syncs &&
+            primary->figures.keys > 0) { /* --rdb would wait for that sync */
+            finding_advise(finding,
+                "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
+                "add them to the primary afterwards: %s restore FILE --missing",
+                recovery_backup_describe_memory(model, i).text,
+                finding_command(model, primary).text);
+            continue;
+        }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
         char instead[2 * sizeof save] = "";
         struct format uptime;

@@ -101,8 +101,8 @@ struct model_figures {
     int64_t loading_percent, loading_left; /* while loading; seconds */
     int64_t replicas;                      /* connected replicas */
     int64_t full_syncs, partial_syncs;     /* served to its replicas */
-    int64_t replicated;                    /* bytes received from primaries since its start */
-    int64_t backlog_size;                  /* bytes */
+    int64_t backlog_size, backlog_used;    /* bytes */
+    int64_t backlog_start;                 /* the offset of its first byte */
     int64_t good_replicas;                 /* as min-replicas-to-write counts; -1: not counted */
     int64_t noreplicas_errors;             /* writes that it has refused for that reason */
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */

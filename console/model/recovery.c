@@ -255,17 +255,19 @@ static int64_t recovery_count_missed_bytes(
 }
 
 /* Whether the primary has been started since the replica was last connected. A replica that can't
- * say when that was has been restarted, too, or was the primary before a failover. In the second
- * case, its successor has received data as a replica. */
+ * say when that was has been restarted, too, unless it has a backlog from its time as a primary.
+ * A promoted primary keeps the backlog of the old history, but one that has loaded a file has none
+ * of it. */
 static bool recovery_was_restarted(
     const struct model_figures *primary, const struct model_figures *replica)
 {
     if (replica->link_down_for >= 0)
         return primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
-    return primary->replicated == 0 &&
-           (recovery_count_missed_bytes(primary, replica) > 0 ||
-               (replica->replicated == 0 &&
-                   primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS));
+    bool has_loaded =
+        primary->second_offset > 0 && primary->backlog_start == primary->second_offset;
+    return replica->backlog_used == 0 &&
+           (primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
+               (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
 }
 
 /* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
@@ -364,7 +366,9 @@ bool recovery_is_last_copy(const struct model *model, int replica)
     const struct model_figures *own = &node->figures;
     if (primary == NULL || (node->syncs && !recovery_was_restarted(&primary->figures, own)))
         return false; /* the shard may just have shrunk while the replica was away */
-    return own->keys - own->expires > 2 * primary->figures.keys ||
+    bool has_all_writes = strcmp(primary->figures.replid2, own->replid) == 0 && own->offset > 0 &&
+                          primary->figures.second_offset > own->offset;
+    return (own->keys - own->expires > 2 * primary->figures.keys && !has_all_writes) ||
            recovery_has_gone_back(&primary->figures, own) ||
            recovery_came_back_empty(primary, node);
 }

@@ -689,19 +689,33 @@ Test(console_recovery, a_last_copy_counts_until_its_sync_has_replaced_it)
 /* As after a power failure. The replica hasn't been connected since its own start. */
 Test(console_recovery, a_restarted_replica_can_be_the_last_copy)
 {
-    static const char empty[] = "uptime_in_seconds:4\r\n",
-                      older[] = "uptime_in_seconds:90\r\nmaster_replid2:old\r\nsecond_repl_offset:"
-                                "50\r\ndb0:keys=300,expires=0\r\n";
-    set_replica(307, "master_replid:old\r\nuptime_in_seconds:3\r\nmaster_sync_in_progress:"
-                     "1\r\ntotal_net_repl_input_bytes:0");
+    static const struct {
+        int uptime, keys, second_offset, backlog_start; /* of the primary */
+        int backlog_used;                               /* of the replica */
+        const char *advice;                             /* NULL: it isn't the last copy */
+    } cases[] = {
+        { 4, 0, -1, 0, 0, "let 7005 take over" },
+        { 90, 300, 50, 50, 0, "at once run SAVE on 7005" }, /* it has an older file */
+        { 4, 100, 200, 200, 0, NULL },                      /* it has a newer file */
+        { 90, 300, 50, 1, 0, NULL },                        /* it took over when 7005 crashed */
+        { 4, 300, 50, 1, 99, NULL },                        /* it took over when 7005 hung */
+    };
     fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\nmaster_replid:new\r\n");
-    for (int i = 0; i < 4; i++) {
-        bool was_promoted = i >= 2;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        set_replica(307, scratch_printf("master_replid:old\r\nuptime_in_seconds:3\r\nmaster_sync_"
+                                        "in_progress:1\r\nrepl_backlog_histlen:%d",
+                             cases[i].backlog_used));
         fake_cluster_say(model, 7001,
-            scratch_printf("master_replid:new\r\n%stotal_net_repl_input_bytes:%d\r\n",
-                i % 2 == 0 ? empty : older, was_promoted ? 500 : 0));
+            scratch_printf(
+                "master_replid:new\r\nmaster_replid2:%s\r\nuptime_in_seconds:%d\r\nsecond_repl_"
+                "offset:%d\r\nrepl_backlog_first_byte_offset:%d\r\ndb0:keys=%d,expires=0\r\n",
+                cases[i].second_offset > 0 ? "old" : "0", cases[i].uptime, cases[i].second_offset,
+                cases[i].backlog_start, cases[i].keys));
         fake_cluster_update(model);
-        cr_expect_eq(fake_cluster_finding(model, "last-copy") == NULL, was_promoted, "case %d", i);
+        if (cases[i].advice != NULL)
+            expect_advice("last-copy", cases[i].advice);
+        else
+            cr_expect_null(fake_cluster_finding(model, "last-copy"), "case %zu", i);
     }
     struct plan plan;
     struct error error;
