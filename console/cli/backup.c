@@ -2,7 +2,10 @@
  *
  * All shards are copied at the same time, each from a replica that is in sync if it has one. Then
  * the files are read back, which finds damage and counts the keys. If slots have moved in the
- * meantime, their keys may be in two files or in none, and the backup starts over. */
+ * meantime, their keys may be in two files or in none, and the backup starts over.
+ *
+ * Once a primary has failed, restarted or been replaced, a file may be the last copy of some keys.
+ * From then on, no complete file is deleted. */
 #include "common/memory.h"
 #include "console/cli/backup_folder.h"
 #include "console/cli/cli_interrupt.h"
@@ -46,6 +49,7 @@ struct backup_shard {
 
     struct full_sync *sync;
     int fd;
+    bool is_copied; /* the file is complete */
     int64_t bytes, synced;
     int64_t keys, expiring, strays; /* strays: of slots that aren't the shard's */
     int unknown_type;               /* of values that can't be read back; 0: there are none */
@@ -65,6 +69,7 @@ struct backup {
     struct cli_progress progress;
     struct cli_interrupt interrupt;
     struct error error; /* the first; empty: none */
+    bool has_set_aside; /* the files of an attempt, see backup_end_attempt */
 };
 
 /* --- what is copied from where --- */
@@ -191,19 +196,28 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
                format_slots(&disputed).text);
 }
 
-/* Whether the primary has failed or restarted since its shard was copied. The file may then be the
- * last copy of the keys, so the backup must not start over. */
-static bool backup_has_outlived(
-    const struct backup *backup, const struct model *model, const struct node_id *primary)
+/* Whether the shard's primary is still the same process, and still a primary. */
+static bool backup_has_same_primary(const struct backup_shard *shard, const struct model *model)
 {
-    int index = model_find_id(model, primary);
-    for (size_t i = 0; i < backup->count && index != MODEL_NOBODY; i++) {
-        const struct backup_shard *shard = &backup->shards[i];
-        if (node_id_equal(&shard->primary, primary))
-            return 2 * shard->keys >= shard->expected &&
-                   (!model_node_responds(model->nodes[index]) ||
-                       strcmp(model->nodes[index]->run_id, shard->run_id) != 0);
-    }
+    int index = model_find_id(model, &shard->primary);
+    return index != MODEL_NOBODY && model_node_responds(model->nodes[index]) &&
+           strcmp(model->nodes[index]->run_id, shard->run_id) == 0 &&
+           !model->nodes[index]->replica && model->nodes[index]->slot_count > 0;
+}
+
+/* Whether the file was made before its primary failed, restarted or was replaced. Another attempt
+ * could only have fewer keys. */
+static bool backup_has_outlived(const struct backup_shard *shard, const struct model *model)
+{
+    return 2 * shard->keys >= shard->expected && !backup_has_same_primary(shard, model);
+}
+
+static bool backup_has_outlived_primary_of(
+    const struct backup *backup, const struct model *model, const struct model_node *replica)
+{
+    for (size_t i = 0; i < backup->count; i++)
+        if (node_id_equal(&backup->shards[i].primary, &replica->primary))
+            return backup_has_outlived(&backup->shards[i], model);
     return false;
 }
 
@@ -211,7 +225,7 @@ static bool backup_has_outlived(
 static bool backup_look_at_replicas(struct backup *backup, const struct model *model)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (backup_has_outlived(backup, model, &model->nodes[i]->primary))
+        if (backup_has_outlived_primary_of(backup, model, model->nodes[i]))
             continue;
         if (recovery_is_last_copy(model, i))
             return error_set(&backup->error,
@@ -335,6 +349,7 @@ static void backup_on_copied(void *context, const char *error)
     struct backup_shard *shard = context;
     struct backup *backup = shard->backup;
     snprintf(shard->moment, sizeof shard->moment, "%s", full_sync_moment(shard->sync));
+    shard->is_copied = error == NULL;
     if (error != NULL && backup->error.text[0] == '\0')
         error_set(&backup->error, "%s", error);
     backup->waiting--;
@@ -372,10 +387,13 @@ static bool backup_copy(struct backup *backup)
         struct backup_shard *shard = &backup->shards[i];
         full_sync_free(shard->sync);
         shard->sync = NULL;
-        if (shard->fd >= 0 && backup->error.text[0] == '\0')
-            backup_folder_keep_file(&backup->folder, shard->fd, shard->file, &backup->error);
-        else if (shard->fd >= 0)
+        struct error error;
+        if (!shard->is_copied && shard->fd >= 0)
             close(shard->fd);
+        else if (shard->is_copied &&
+                 !backup_folder_keep_file(&backup->folder, shard->fd, shard->file, &error) &&
+                 backup->error.text[0] == '\0')
+            backup->error = error;
         shard->fd = -1;
     }
     return backup->error.text[0] == '\0' && !backup->interrupt.happened;
@@ -424,16 +442,29 @@ static bool backup_read_back(struct backup_shard *shard)
 
 /* --- slots that have moved --- */
 
+/* Whether the node is the shard's primary or was one of its replicas. Any other owner has received
+ * the slots in a move. */
+static bool backup_is_successor(const struct backup_shard *shard, const struct model_node *owner)
+{
+    return node_id_equal(&owner->id, &shard->primary) ||
+           json_object_get(shard->backup->offsets, owner->id.text) == NULL;
+}
+
 /* A slot that was moved away and back leaves a higher epoch. A move that was rolled back shows only
  * in the statistics. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
-    int index = model_find_id(model, &shard->primary);
-    return index != MODEL_NOBODY && model->nodes[index]->config_epoch == shard->epoch &&
-           memcmp(&model->nodes[index]->slots, &shard->slots, sizeof shard->slots) == 0 &&
-           (backup_has_outlived(shard->backup, model, &shard->primary) ||
-               (strcmp(model->nodes[index]->run_id, shard->run_id) == 0 &&
-                   backup_count_migrations(shard) == shard->migrations));
+    unsigned first = 0, last;
+    slot_set_next_range(&shard->slots, &first, &last);
+    int owner = model->slots[first].owner;
+    if (owner == MODEL_NOBODY ||
+        memcmp(&model->nodes[owner]->slots, &shard->slots, sizeof shard->slots) != 0)
+        return false;
+    if (!backup_has_same_primary(shard, model))
+        return backup_has_outlived(shard, model) && backup_is_successor(shard, model->nodes[owner]);
+    return node_id_equal(&model->nodes[owner]->id, &shard->primary) &&
+           model->nodes[owner]->config_epoch == shard->epoch &&
+           backup_count_migrations(shard) == shard->migrations;
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)
@@ -518,6 +549,24 @@ static bool backup_write(struct backup *backup)
     return ok;
 }
 
+/* Removes the files of an attempt that has failed, unless a primary may have lost their keys. Those
+ * may have moved there from any shard. */
+static void backup_end_attempt(struct backup *backup)
+{
+    bool has_files = false, is_intact = true;
+    for (size_t i = 0; i < backup->count; i++)
+        has_files |= backup->shards[i].is_copied;
+    const struct model *model =
+        has_files && !backup->interrupt.happened ? cli_model(backup->cli) : backup->cli->model;
+    for (size_t i = 0; i < backup->count; i++)
+        is_intact &= model != NULL && backup_has_same_primary(&backup->shards[i], model);
+    if (has_files && !is_intact) {
+        backup->has_set_aside = true;
+        backup_folder_set_aside(&backup->folder);
+    }
+    backup_folder_close(&backup->folder);
+}
+
 /* False: the error says why there is no backup. */
 static bool backup_try(struct backup *backup, const char *path, int attempts)
 {
@@ -527,18 +576,22 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
             bool ok = backup_folder_finish(&backup->folder, description, &backup->error);
             json_object_update(backup->cli->document, description);
             json_decref(description);
-            return ok;
+            if (!ok)
+                break;
+            backup_folder_close(&backup->folder);
+            return true;
         }
         if (--attempts == 0)
             break;
         cli_print(backup->cli, "%s; retrying:\n", backup->error.text);
-        backup_folder_close(&backup->folder);
+        backup_end_attempt(backup);
         backup->error.text[0] = '\0';
         backup_wait_for_replicas(backup); /* they need the keys that have moved meanwhile */
-        if (!backup_choose(backup))
-            break;
+        if (!backup_folder_check(path, &backup->error) || !backup_choose(backup))
+            return false;
         backup_print_plan(backup);
     }
+    backup_end_attempt(backup);
     return false;
 }
 
@@ -550,17 +603,27 @@ static int backup_do(struct backup *backup, const char *path)
     bool ok = backup_try(backup, path, ATTEMPTS);
     if (ok)
         backup_print_result(backup);
-    backup_folder_close(&backup->folder);
     cli_interrupt_release(&backup->interrupt);
+    char kept[PATH_MAX + 300] = "";
+    if (backup->has_set_aside)
+        snprintf(kept, sizeof kept,
+            "\na primary has failed, restarted or been replaced, so the files that were already "
+            "complete may have the last copy of some keys. They were kept in %s "
+            "(see " BACKUP_SET_ASIDE "*); "
+            "slotctl restore FILE --missing restores keys from them",
+            path);
     if (ok && !slot_set_is_empty(&backup->missing))
         return cli_fail(backup->cli, CLI_PROBLEM,
             "the backup in %s is incomplete: it lacks %s. No node owns them, but one that is down "
-            "or was forgotten may have their keys; see slotctl check",
-            path, format_slots(&backup->missing).text);
+            "or was forgotten may have their keys; see slotctl check%s",
+            path, format_slots(&backup->missing).text, kept);
+    if (ok && backup->has_set_aside)
+        return cli_fail(
+            backup->cli, CLI_PROBLEM, "the backup in %s is from a later attempt%s", path, kept);
     if (ok)
         return CLI_DONE;
-    return cli_fail(backup->cli, CLI_PROBLEM, "%s\nthere is no backup in %s",
-        backup->interrupt.happened ? "interrupted" : backup->error.text, path);
+    return cli_fail(backup->cli, CLI_PROBLEM, "%s\nthere is no backup in %s%s",
+        backup->interrupt.happened ? "interrupted" : backup->error.text, path, kept);
 }
 
 static int backup_run(struct cli *cli, const struct cli_arguments *arguments)

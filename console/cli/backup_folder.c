@@ -47,7 +47,8 @@ bool backup_folder_check(const char *path, struct error *error)
         return error_set(error, "%s can't be used: %s", path, strerror(errno));
     while ((entry = readdir(folder)) != NULL) {
         const char *name = entry->d_name;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+            strncmp(name, BACKUP_SET_ASIDE, strlen(BACKUP_SET_ASIDE)) == 0)
             continue;
         any = true;
         complete |= strcmp(name, BACKUP_DESCRIPTION) == 0;
@@ -128,6 +129,41 @@ bool backup_folder_finish(
     close(folder->mark);
     folder->mark = -1;
     return fsync(folder->fd) == 0 || backup_folder_fail(folder, BACKUP_DESCRIPTION, error);
+}
+
+static int backup_folder_create_subfolder(const struct backup_folder *folder)
+{
+    char name[NAME_MAX];
+    for (unsigned number = 1; number < INT_MAX; number++) {
+        snprintf(name, sizeof name, BACKUP_SET_ASIDE "%u", number);
+        if (mkdirat(folder->fd, name, 0700) == 0)
+            return openat(folder->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (errno != EEXIST)
+            break;
+    }
+    return -1;
+}
+
+void backup_folder_set_aside(struct backup_folder *folder)
+{
+    int aside = backup_folder_create_subfolder(folder);
+    DIR *files = opendir(folder->path);
+    const struct dirent *entry;
+    bool ok = aside >= 0 && files != NULL;
+    while (ok && (entry = readdir(files)) != NULL)
+        if (backup_folder_is_ours(entry->d_name) && strstr(entry->d_name, ".part") == NULL)
+            ok = renameat(folder->fd, entry->d_name, aside, entry->d_name) == 0;
+    if (files != NULL)
+        closedir(files);
+    if (aside >= 0) {
+        fsync(aside);
+        close(aside);
+    }
+    if (!ok && folder->mark >= 0) { /* without the marker, nobody deletes the files */
+        unlinkat(folder->fd, BACKUP_UNFINISHED, 0);
+        close(folder->mark);
+        folder->mark = -1;
+    }
 }
 
 void backup_folder_close(struct backup_folder *folder)

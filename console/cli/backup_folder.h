@@ -10,7 +10,9 @@
 
 #define BACKUP_DESCRIPTION "backup.json"
 #define BACKUP_UNFINISHED "backup.json.part" /* the marker, and later the new manifest */
-enum { BACKUP_VERSION = 1 };                 /* of the manifest */
+#define BACKUP_SET_ASIDE                                                                           \
+    "incomplete-"            /* and a number: a subdirectory with the files of an attempt */
+enum { BACKUP_VERSION = 1 }; /* of the manifest */
 
 struct backup_folder {
     char path[PATH_MAX];
@@ -35,6 +37,9 @@ bool backup_folder_keep_file(
 /* Writes the manifest, which completes the backup. */
 bool backup_folder_finish(
     struct backup_folder *folder, const json_t *description, struct error *error);
+/* Moves the complete files to a new subdirectory, which later backups ignore. If that fails, they
+ * stay where they are, and no backup can be written to the directory again. */
+void backup_folder_set_aside(struct backup_folder *folder);
 /* Removes the files of an incomplete backup, and also the directory if backup_folder_begin created
  * it. */
 void backup_folder_close(struct backup_folder *folder);

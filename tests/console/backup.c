@@ -831,22 +831,49 @@ Test(console_backup, begins_anew_when_slots_move)
     node_expect(one, "1000", "DBSIZE");
 }
 
-/* Its file has the last copy of the keys. */
-Test(console_backup, a_primary_may_fail_after_it_has_been_copied, CASE_TEST)
+/* Starts a backup, and kills the first of two primaries when only its shard has been copied. Its
+ * file then has the last copy of its keys. */
+static pid_t lose_copied_primary(struct cluster *cluster)
 {
-    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
     struct node *first = cluster->nodes[0], *slow = cluster->nodes[1];
-    int status;
-    cluster_fill(cluster, "key:", 1000);
     node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 600");
     pid_t pid = slotctl_start(
         folder("backup.out"), scratch_printf("-p %d backup %s", node_port(slow), folder("b")));
-    wait_until(20000, strstr(node_log(first), "Connection with replica 127.0.0.1:0 lost") != NULL);
+    wait_until(20000, strstr(node_log(first), "Connection with replica 127.0.0.1:0 lost") != NULL &&
+                          node_info_number(slow, "sync_full") > 0);
     node_kill(first);
-    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    return pid;
+}
+
+Test(console_backup, a_primary_may_fail_after_it_has_been_copied, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
+    int status;
+    cluster_fill(cluster, "key:", 1000);
+    pid_t pid = lose_copied_primary(cluster);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 0");
     waitpid(pid, &status, 0);
     const char *output = file_read(folder("backup.out"), NULL);
     cr_expect(status == 0 && strstr(output, "saved 1,000 keys") != NULL, "%s", output);
+}
+
+Test(console_backup, a_failed_backup_keeps_the_file_of_a_failed_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
+    int status;
+    cluster_fill(cluster, "key:", 1000);
+    int64_t keys = node_integer(cluster->nodes[0], "DBSIZE");
+    pid_t pid = lose_copied_primary(cluster);
+    node_kill(cluster->nodes[1]);
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("backup.out"), NULL);
+    cr_expect(status != 0 && strstr(output, "\na primary has failed") != NULL, "%s", output);
+    struct node *one = node_start_owner(at_once);
+    cr_expect_eq(slotctl("-p %d backup %s", node_port(one), folder("b")), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", node_port(one),
+                     folder("b/incomplete-1/shard-A.rdb")),
+        0, "%s", slotctl_output);
+    cr_expect_eq(node_integer(one, "DBSIZE"), keys);
 }
 
 /* A key is on another node for a while, but no owner and no epoch changes. */
