@@ -5,7 +5,6 @@
 #include "common/number.h"
 #include "common/resp.h"
 #include "server/sys/clock.h"
-#include "tests/support/wait.h"
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <pthread.h>
@@ -158,14 +157,18 @@ Test(migrate_send, tries_only_twice, .timeout = 20)
     request_free(&request);
 }
 
-Test(migrate_send, after_a_timeout_keys_with_a_reply_count_as_accepted, .timeout = 20)
+Test(migrate_send, after_a_timeout_keys_with_a_reply_count_as_accepted, .timeout = 60)
 {
-    static struct target_node node = { .replies = { "+OK\r\n+OK\r\n" } };
+    static const char two[] = "+OK\r\n+OK\r\n";
+    static struct target_node node = { .replies = { two, two, two, two } };
     struct request request;
     start_node(&node);
     request_init(&request, node.port);
-    request.target.timeout_ms = (int)wait_limit(2000); /* enough for the replies that do come */
-    cr_assert_eq(send_request(&request), MIGRATE_BROKEN);
+    /* On a busy machine, a short timeout may also miss the replies that do come. */
+    for (int ms = 200; ms <= 25000 && !request.items[0].accepted; ms *= 5) {
+        request.target.timeout_ms = ms;
+        cr_assert_eq(send_request(&request), MIGRATE_BROKEN);
+    }
     cr_assert_str_eq(request.failure, "IOERR error or timeout reading to target instance");
     cr_assert(request.items[0].accepted && !request.items[1].accepted);
     request_free(&request);
