@@ -51,9 +51,9 @@ static void cli_interrupt_on_signal(evutil_socket_t number, short what, void *co
 
 void cli_interrupt_catch(struct cli_interrupt *interrupt, struct cli *cli)
 {
-    static const int signals[] = { SIGINT, SIGTERM };
+    static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
     *interrupt = (struct cli_interrupt){ .client = cli->client };
-    for (int i = 0; i < 2; i++)
+    for (size_t i = 0; i < sizeof interrupt->events / sizeof *interrupt->events; i++)
         interrupt->events[i] =
             cli_interrupt_watch(cli, signals[i], cli_interrupt_on_signal, interrupt);
 }
@@ -66,6 +66,6 @@ bool cli_interrupt_look(struct cli_interrupt *interrupt)
 
 void cli_interrupt_release(struct cli_interrupt *interrupt)
 {
-    for (int i = 0; i < 2; i++)
+    for (size_t i = 0; i < sizeof interrupt->events / sizeof *interrupt->events; i++)
         event_free(interrupt->events[i]);
 }

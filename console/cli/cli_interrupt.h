@@ -6,7 +6,7 @@
 
 struct cli_interrupt {
     struct client *client;
-    struct event *events[2]; /* owned */
+    struct event *events[3]; /* owned */
     bool happened;
 };
 
