@@ -41,8 +41,8 @@ struct backup_shard {
     char source_name[64], version[MODEL_VERSION_MAX];
     struct address primary_address, source_address;
     bool from_replica;
-    uint64_t epoch;               /* of the primary */
-    char run_id[NODE_ID_LEN + 1]; /* of the primary */
+    uint64_t epoch;                                        /* of the primary */
+    char run_id[NODE_ID_LEN + 1], replid[NODE_ID_LEN + 1]; /* of the primary */
     struct slot_set slots;
     int64_t expected;   /* key count reported by the primary */
     int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
@@ -160,6 +160,7 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
         .expected = primary->figures.keys,
         .fd = -1 };
     memcpy(copy->run_id, primary->run_id, sizeof copy->run_id);
+    memcpy(copy->replid, primary->figures.replid, sizeof copy->replid);
     snprintf(copy->letter, sizeof copy->letter, "%s", shard->letter);
     snprintf(copy->file, sizeof copy->file, "shard-%s.rdb", shard->letter);
     backup_set_source(copy, model, backup_choose_source(backup, model, shard->primary));
@@ -196,13 +197,18 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
                format_slots(&disputed).text);
 }
 
-/* Whether the shard's primary is still the same process, and still a primary. */
-static bool backup_has_same_primary(const struct backup_shard *shard, const struct model *model)
+/* Whether the process that was the shard's primary still answers. */
+static bool backup_is_running(const struct backup_shard *shard, const struct model *model)
 {
     int index = model_find_id(model, &shard->primary);
     return index != MODEL_NOBODY && model_node_responds(model->nodes[index]) &&
-           strcmp(model->nodes[index]->run_id, shard->run_id) == 0 &&
-           !model->nodes[index]->replica && model->nodes[index]->slot_count > 0;
+           strcmp(model->nodes[index]->run_id, shard->run_id) == 0;
+}
+
+static bool backup_has_same_primary(const struct backup_shard *shard, const struct model *model)
+{
+    return backup_is_running(shard, model) &&
+           model->nodes[model_find_id(model, &shard->primary)]->slot_count > 0;
 }
 
 /* Whether the file was made before its primary failed, restarted or was replaced. Another attempt
@@ -349,9 +355,13 @@ static void backup_on_copied(void *context, const char *error)
     struct backup_shard *shard = context;
     struct backup *backup = shard->backup;
     snprintf(shard->moment, sizeof shard->moment, "%s", full_sync_moment(shard->sync));
-    shard->is_copied = error == NULL;
-    if (error != NULL && backup->error.text[0] == '\0')
-        error_set(&backup->error, "%s", error);
+    struct error why;
+    if (error == NULL) {
+        shard->is_copied = backup_folder_keep_file(&backup->folder, shard->fd, shard->file, &why);
+        shard->fd = -1;
+    }
+    if (!shard->is_copied && backup->error.text[0] == '\0')
+        error_set(&backup->error, "%s", error != NULL ? error : why.text);
     backup->waiting--;
 }
 
@@ -387,13 +397,8 @@ static bool backup_copy(struct backup *backup)
         struct backup_shard *shard = &backup->shards[i];
         full_sync_free(shard->sync);
         shard->sync = NULL;
-        struct error error;
-        if (!shard->is_copied && shard->fd >= 0)
+        if (shard->fd >= 0)
             close(shard->fd);
-        else if (shard->is_copied &&
-                 !backup_folder_keep_file(&backup->folder, shard->fd, shard->file, &error) &&
-                 backup->error.text[0] == '\0')
-            backup->error = error;
         shard->fd = -1;
     }
     return backup->error.text[0] == '\0' && !backup->interrupt.happened;
@@ -442,16 +447,8 @@ static bool backup_read_back(struct backup_shard *shard)
 
 /* --- slots that have moved --- */
 
-/* Whether the node is the shard's primary or was one of its replicas. Any other owner has received
- * the slots in a move. */
-static bool backup_is_successor(const struct backup_shard *shard, const struct model_node *owner)
-{
-    return node_id_equal(&owner->id, &shard->primary) ||
-           json_object_get(shard->backup->offsets, owner->id.text) == NULL;
-}
-
 /* A slot that was moved away and back leaves a higher epoch. A move that was rolled back shows only
- * in the statistics. */
+ * in the statistics. A replica that has taken over continues the primary's replication history. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
     unsigned first = 0, last;
@@ -460,11 +457,13 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     if (owner == MODEL_NOBODY ||
         memcmp(&model->nodes[owner]->slots, &shard->slots, sizeof shard->slots) != 0)
         return false;
-    if (!backup_has_same_primary(shard, model))
-        return backup_has_outlived(shard, model) && backup_is_successor(shard, model->nodes[owner]);
-    return node_id_equal(&model->nodes[owner]->id, &shard->primary) &&
-           model->nodes[owner]->config_epoch == shard->epoch &&
-           backup_count_migrations(shard) == shard->migrations;
+    if (backup_is_running(shard, model) && backup_count_migrations(shard) != shard->migrations)
+        return false;
+    bool is_primary = node_id_equal(&model->nodes[owner]->id, &shard->primary);
+    if (backup_has_same_primary(shard, model))
+        return is_primary && model->nodes[owner]->config_epoch == shard->epoch;
+    return backup_has_outlived(shard, model) &&
+           (is_primary || strcmp(model->nodes[owner]->figures.replid2, shard->replid) == 0);
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)
@@ -556,21 +555,28 @@ static void backup_end_attempt(struct backup *backup)
     bool has_files = false, is_intact = true;
     for (size_t i = 0; i < backup->count; i++)
         has_files |= backup->shards[i].is_copied;
-    const struct model *model =
-        has_files && !backup->interrupt.happened ? cli_model(backup->cli) : backup->cli->model;
+    const struct model *model = has_files ? cli_model(backup->cli) : NULL;
     for (size_t i = 0; i < backup->count; i++)
         is_intact &= model != NULL && backup_has_same_primary(&backup->shards[i], model);
-    if (has_files && !is_intact) {
-        backup->has_set_aside = true;
-        backup_folder_set_aside(&backup->folder);
-    }
+    if (has_files && !is_intact)
+        backup->has_set_aside |= backup_folder_set_aside(&backup->folder);
     backup_folder_close(&backup->folder);
+}
+
+/* A backup that was killed may have left the last copy of keys that have been lost since. */
+static bool backup_begin_attempt(struct backup *backup, const char *path)
+{
+    if (!backup_folder_begin(&backup->folder, path, &backup->error))
+        return false;
+    if (backup->cli->model->log.loss_count > 0)
+        backup->has_set_aside |= backup_folder_set_aside(&backup->folder);
+    return backup_folder_clear(&backup->folder, &backup->error);
 }
 
 /* False: the error says why there is no backup. */
 static bool backup_try(struct backup *backup, const char *path, int attempts)
 {
-    while (backup_folder_begin(&backup->folder, path, &backup->error) && backup_write(backup)) {
+    while (backup_begin_attempt(backup, path) && backup_write(backup)) {
         if (backup_slots_are_as_before(backup)) {
             json_t *description = backup_to_json(backup);
             bool ok = backup_folder_finish(&backup->folder, description, &backup->error);

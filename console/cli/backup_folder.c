@@ -94,6 +94,13 @@ bool backup_folder_begin(struct backup_folder *folder, const char *path, struct 
         folder->mark = -1;
         return error_set(error, "another slotctl is writing a backup to %s", path);
     }
+    return true;
+}
+
+bool backup_folder_clear(struct backup_folder *folder, struct error *error)
+{
+    if (folder->mark < 0)
+        return error_set(error, "can't move the files of an earlier backup in %s", folder->path);
     backup_folder_remove_files(folder);
     return true;
 }
@@ -144,15 +151,19 @@ static int backup_folder_create_subfolder(const struct backup_folder *folder)
     return -1;
 }
 
-void backup_folder_set_aside(struct backup_folder *folder)
+bool backup_folder_set_aside(struct backup_folder *folder)
 {
-    int aside = backup_folder_create_subfolder(folder);
     DIR *files = opendir(folder->path);
     const struct dirent *entry;
-    bool ok = aside >= 0 && files != NULL;
-    while (ok && (entry = readdir(files)) != NULL)
-        if (backup_folder_is_ours(entry->d_name) && strstr(entry->d_name, ".part") == NULL)
-            ok = renameat(folder->fd, entry->d_name, aside, entry->d_name) == 0;
+    int aside = -1;
+    bool ok = files != NULL;
+    while (ok && (entry = readdir(files)) != NULL) {
+        if (!backup_folder_is_ours(entry->d_name) || strstr(entry->d_name, ".part") != NULL)
+            continue;
+        if (aside < 0)
+            aside = backup_folder_create_subfolder(folder);
+        ok = aside >= 0 && renameat(folder->fd, entry->d_name, aside, entry->d_name) == 0;
+    }
     if (files != NULL)
         closedir(files);
     if (aside >= 0) {
@@ -164,6 +175,7 @@ void backup_folder_set_aside(struct backup_folder *folder)
         close(folder->mark);
         folder->mark = -1;
     }
+    return aside >= 0 || !ok;
 }
 
 void backup_folder_close(struct backup_folder *folder)

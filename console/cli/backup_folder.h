@@ -24,9 +24,10 @@ struct backup_folder {
 /* Checks whether a backup can be written there: the directory must be empty, not exist yet, or
  * contain only the remains of an interrupted backup. Changes nothing. */
 bool backup_folder_check(const char *path, struct error *error);
-/* Creates the directory, accessible only to its owner, removes the remains of an interrupted
- * backup, and creates the marker file. */
+/* Creates the directory, accessible only to its owner, and creates and locks the marker file. */
 bool backup_folder_begin(struct backup_folder *folder, const char *path, struct error *error);
+/* Removes the remains of an interrupted backup. Fails if backup_folder_set_aside has. */
+bool backup_folder_clear(struct backup_folder *folder, struct error *error);
 
 /* Opens a new file under a temporary name, accessible only to its owner. Returns -1 on failure. */
 int backup_folder_open_file(struct backup_folder *folder, const char *name, struct error *error);
@@ -38,8 +39,9 @@ bool backup_folder_keep_file(
 bool backup_folder_finish(
     struct backup_folder *folder, const json_t *description, struct error *error);
 /* Moves the complete files to a new subdirectory, which later backups ignore. If that fails, they
- * stay where they are, and no backup can be written to the directory again. */
-void backup_folder_set_aside(struct backup_folder *folder);
+ * stay where they are, and no backup can be written to the directory again. Returns whether there
+ * were any. */
+bool backup_folder_set_aside(struct backup_folder *folder);
 /* Removes the files of an incomplete backup, and also the directory if backup_folder_begin created
  * it. */
 void backup_folder_close(struct backup_folder *folder);

@@ -876,6 +876,46 @@ Test(console_backup, a_failed_backup_keeps_the_file_of_a_failed_primary, CASE_TE
     cr_expect_eq(node_integer(one, "DBSIZE"), keys);
 }
 
+Test(console_backup, a_killed_backup_keeps_the_file_of_a_failed_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
+    const char *file = folder("b/shard-A.rdb");
+    cluster_fill(cluster, "key:", 1000);
+    pid_t pid = lose_copied_primary(cluster);
+    wait_until(20000, access(file, R_OK) == 0);
+    long size = file_size(file);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_restart(cluster->nodes[0]);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), folder("b")), 1, "%s",
+        slotctl_output);
+    cr_expect_eq(file_size(folder("b/incomplete-1/shard-A.rdb")), size, "%s", slotctl_output);
+}
+
+/* That node is no successor of the primary, whose file may lack the keys that had moved. */
+Test(console_backup, begins_anew_when_a_new_node_gets_all_slots_of_a_shard, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct node *first = cluster->nodes[0], *slow = cluster->nodes[1];
+    int port = node_port(slow), status;
+    cluster_fill(cluster, "key:", 1000);
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    pid_t pid =
+        slotctl_start(folder("backup.out"), scratch_printf("-p %d backup %s", port, folder("b")));
+    wait_until(20000, access(folder("b/shard-A.rdb"), R_OK) == 0);
+    struct node *added = cluster_add_node(cluster, NULL);
+    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(added)), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes reshard --from %d --to %d --slots 8192", port,
+                     node_port(first), node_port(added)),
+        0, "%s", slotctl_output);
+    node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("backup.out"), NULL);
+    cr_expect_not_null(strstr(output, "retrying"), "%s", output);
+}
+
 /* A key is on another node for a while, but no owner and no epoch changes. */
 Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
 {
