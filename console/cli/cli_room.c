@@ -51,11 +51,31 @@ static bool cli_room_would_evict(
                arrival, why) == CAPACITY_EVICTS;
 }
 
+/* Expiry times are absolute, so a clock that is ahead deletes keys early: a node's, or ours where
+ * it decides which keys to skip. */
+static void cli_room_announce_clocks(struct cli *cli)
+{
+    struct format apart;
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        if (node->slot_count == 0 || llabs(node->clock_ahead) <= MODEL_CLOCKS_APART_MS)
+            continue;
+        cli_announce(cli,
+            "warning: the clock of %s is %s %s this host's, so keys with less time to live may be "
+            "lost. Synchronize the clocks first",
+            finding_node_name(cli->model, i).text,
+            format_duration(&apart, llabs(node->clock_ahead)),
+            node->clock_ahead > 0 ? "ahead of" : "behind");
+        return;
+    }
+}
+
 int cli_room_announce(struct cli_room *room, double certain)
 {
     struct cli *cli = room->cli;
     struct error why, refusal = { "" };
     bool evicts = false;
+    cli_room_announce_clocks(cli);
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         int64_t bytes = 0;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)

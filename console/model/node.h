@@ -60,6 +60,10 @@ struct model_history {
 float model_history_at(const struct model_history *history, unsigned ago);
 void model_history_add(struct model_history *history, double sample);
 
+/* Operations take a larger difference between two clocks into account. A smaller one may be due to
+ * slow answers. */
+enum { MODEL_CLOCKS_APART_MS = 10000 };
+
 /* The implementations of JSON. They share the format of documents, but the same command can have
  * different effects. */
 enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };

@@ -386,6 +386,25 @@ Test(console_findings_load, finds_the_hot_key_of_redis_8_6, LONG_TEST)
     expect_hot_key_of_a_single_node();
 }
 
+Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TEST)
+{
+    struct cluster *two = cluster_start(2, 0, "cluster-node-timeout 20000\n");
+    struct node *source = two->nodes[0], *target = two->nodes[1], *old = node_start("");
+    node_kill(target);
+    bad_host_begin((struct bad_host){ .clock_ahead_s = 3600 });
+    node_restart(target);
+    bad_host_end();
+    cluster_wait_ok(two, 20000);
+    node_expect(source, "OK", "SET {06S} v EX 1800"); /* slot 0 */
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0", node_port(source), node_port(target)), 0,
+        "%s", slotctl_output);
+    node_expect(target, "v", "GET {06S}");
+    node_expect(old, "OK", "SET k v EX 1800");
+    slotctl("-p %d --dry-run import %s", node_port(source), node_address(old));
+    cr_expect(slotctl_printed("ahead of this host's"), "%s", slotctl_output);
+}
+
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)
 {
     enum { HOURS_25 = 25 * 3600, PAGES = 10000 };
