@@ -129,6 +129,17 @@ static void findings_find_last_copy(
                 finding_node_name(model, best).text);
             continue;
         }
+        /* It is too late to save the primary: redis-cli --rdb would wait for the same sync. */
+        if (model->nodes[i]->syncs && primary->figures.keys > 0) {
+            finding_advise(finding,
+                "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
+                "then add them to the primary: %s restore FILE --missing. Existing keys keep the "
+                "primary's values, which may be older; --replace restores the replica's values "
+                "instead, but undoes changes since the primary started",
+                recovery_backup_describe_memory(model, i).text,
+                finding_command(model, primary).text);
+            continue;
+        }
         if (is_refilled) {
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
@@ -144,15 +155,6 @@ static void findings_find_last_copy(
             finding_advise(finding, "before you repair its network connection, %s",
                 recovery_backup_describe_memory(model, i).text);
             findings_add_deadline(finding, model->nodes[i]);
-            continue;
-        }
-        if (model->nodes[i]->syncs &&
-            primary->figures.keys > 0) { /* --rdb would wait for that sync */
-            finding_advise(finding,
-                "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
-                "add them to the primary afterwards: %s restore FILE --missing",
-                recovery_backup_describe_memory(model, i).text,
-                finding_command(model, primary).text);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);

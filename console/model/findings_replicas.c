@@ -198,7 +198,15 @@ static void findings_find_no_link(
         if (finding->cause != NULL)
             continue;
         struct format its;
-        if (recovery_may_have_more(model, i)) {
+        if (recovery_may_have_more(model, i) && node->syncs) {
+            finding_advise(finding,
+                "at once %s: it may have writes that its primary lacks, and the sync will delete "
+                "them (its primary has %s)",
+                recovery_backup_describe_memory(model, i).text,
+                format_keys(&its, model->nodes[primary]->figures.keys));
+            if (node->figures.keys > 2 * model->nodes[primary]->figures.keys)
+                finding->severity = FINDING_PROBLEM;
+        } else if (recovery_may_have_more(model, i)) {
             finding_advise(finding,
                 "first %s: it may have writes that its primary lacks, and a synchronization would "
                 "delete them (its primary has %s). Then %s",

@@ -351,10 +351,15 @@ bool recovery_may_have_more(const struct model *model, int replica)
     if (model_has_other_data(model, model->nodes[replica]))
         return recovery_has_orphaned_keys(model, replica);
     const struct model_node *primary = recovery_find_diverged_primary(model, model->nodes[replica]);
-    if (primary == NULL || model->nodes[replica]->syncs) /* every full sync replaces a history */
+    if (primary == NULL)
         return false;
     const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
-    return strcmp(its->replid2, own->replid) != 0 || recovery_count_missed_bytes(its, own) > 0;
+    int64_t missed = recovery_count_missed_bytes(its, own);
+    if (strcmp(its->replid2, own->replid) == 0 && missed <= 0)
+        return false;
+    /* Every full sync replaces a history, so it takes more evidence while one is in progress. */
+    return !model->nodes[replica]->syncs || missed % PING_BYTES != 0 ||
+           own->keys - own->expires > its->keys - its->expires || own->keys > 2 * its->keys;
 }
 
 /* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it

@@ -12,7 +12,6 @@
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
-#include <string.h>
 
 struct finding_text plan_failover_advice(const struct model *model, int replica)
 {
@@ -80,14 +79,6 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
     else if (model_node_has_skipped_writes(node))
         risk = recovery_describe_skipped(model, replica);
     return risk;
-}
-
-/* Whether the replica has keys that may be missing after it has synchronized. */
-static bool plan_failover_has_own_keys(const struct model *model, int replica, int primary)
-{
-    const struct model_figures *own = &model->nodes[replica]->figures,
-                               *its = &model->nodes[primary]->figures;
-    return !own->link_up && own->keys > its->keys && strcmp(own->replid, its->replid) != 0;
 }
 
 static void plan_failover_add_losses(struct plan *plan, const struct recovery *recovery)
@@ -212,8 +203,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         if (capacity_to_evict(model->nodes[replica]) > 0)
             plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
         else if (!model_node_is_lost(model->nodes[primary]) && !is_replaced &&
-                 !recovery_risks_sync(model, replica) &&
-                 !plan_failover_has_own_keys(model, replica, primary) && risk.text[0] == '\0' &&
+                 !recovery_risks_sync(model, replica) && risk.text[0] == '\0' &&
                  !model_node_has_disk_error(model->nodes[replica]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
@@ -262,9 +252,6 @@ bool plan_failover_check_consent(
                    ? recovery_describe_alternative(model, primary, &recovery).text
                : recovery_risks_sync(model, replica)
                    ? "see slotctl check first, because waiting may lose the replica's keys instead"
-               : plan_failover_has_own_keys(model, replica, primary)
-                   ? "a synchronization will replace the replica's keys, so unless clients have "
-                     "deleted the difference, run SAVE on both nodes now and copy their files"
                    : "it is safer to let the replica synchronize first");
 }
 

@@ -723,8 +723,20 @@ Test(console_recovery, a_restarted_replica_can_be_the_last_copy)
         plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
         "%s", error.text);
     cr_expect_not(plan_failover_check_consent(model, &plan, &error));
-    cr_expect_not_null(strstr(error.text, "run SAVE on both nodes"), "%s", error.text);
+    cr_expect_not_null(strstr(error.text, "see slotctl check first"), "%s", error.text);
     plan_free(&plan);
+}
+
+/* Its primary may have been restarted earlier, or clients may have deleted the keys. */
+Test(console_recovery, a_syncing_replica_with_more_keys_is_saved_at_once)
+{
+    set_replica(307, "master_replid:old\r\nuptime_in_seconds:3\r\nmaster_sync_in_progress:1");
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:90\r\n");
+    expect_advice("replica-not-connected", "at once run SAVE on 7005");
+    cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
+    fake_cluster_say(model, 7001, "master_replid:new\r\ndb0:keys=307,expires=0\r\n");
+    fake_cluster_update(model);
+    cr_expect_not(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
 }
 
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
