@@ -62,7 +62,7 @@ struct backup {
     struct backup_folder folder;
     struct backup_shard *shards; /* owned */
     size_t count, waiting;       /* shards; those that are being copied */
-    json_t *offsets;             /* owned; of the primaries when the attempt began, by their IDs */
+    json_t *offsets;             /* owned; by node ID, when the attempt began; null for replicas */
     struct slot_set missing;     /* the slots without an owner */
     time_t begun;
     int64_t started; /* client_now(): of the copy */
@@ -78,7 +78,7 @@ struct backup {
 static bool backup_has_caught_up(const struct backup *backup, const struct model_node *replica)
 {
     const json_t *offset = json_object_get(backup->offsets, replica->primary.text);
-    return offset != NULL && replica->figures.offset >= json_integer_value(offset);
+    return json_is_integer(offset) && replica->figures.offset >= json_integer_value(offset);
 }
 
 static bool backup_have_all_caught_up(void *context)
@@ -100,9 +100,8 @@ static void backup_wait_for_replicas(struct backup *backup)
     json_decref(backup->offsets);
     backup->offsets = json_object();
     for (size_t i = 0; i < model->node_count; i++)
-        if (!model->nodes[i]->replica)
-            json_object_set_new(backup->offsets, model->nodes[i]->id.text,
-                json_integer(model->nodes[i]->figures.offset));
+        json_object_set_new(backup->offsets, model->nodes[i]->id.text,
+            model->nodes[i]->replica ? json_null() : json_integer(model->nodes[i]->figures.offset));
     client_run_until(backup->cli->client, backup_have_all_caught_up, backup, CATCH_UP_MS);
 }
 
@@ -462,8 +461,10 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     bool is_primary = node_id_equal(&model->nodes[owner]->id, &shard->primary);
     if (backup_has_same_primary(shard, model))
         return is_primary && model->nodes[owner]->config_epoch == shard->epoch;
-    return backup_has_outlived(shard, model) &&
-           (is_primary || strcmp(model->nodes[owner]->figures.replid2, shard->replid) == 0);
+    bool was_promoted =
+        json_is_null(json_object_get(shard->backup->offsets, model->nodes[owner]->id.text)) &&
+        strcmp(model->nodes[owner]->figures.replid2, shard->replid) == 0;
+    return backup_has_outlived(shard, model) && (is_primary || was_promoted);
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)
@@ -568,8 +569,11 @@ static bool backup_begin_attempt(struct backup *backup, const char *path)
 {
     if (!backup_folder_begin(&backup->folder, path, &backup->error))
         return false;
-    if (backup->cli->model->log.loss_count > 0)
-        backup->has_set_aside |= backup_folder_set_aside(&backup->folder);
+    if (backup_folder_set_aside(&backup->folder))
+        cli_announce(backup->cli,
+            "note: the complete files of an interrupted backup were kept in %s "
+            "(see " BACKUP_SET_ASIDE "*); delete them if no keys are missing",
+            path);
     return backup_folder_clear(&backup->folder, &backup->error);
 }
 
@@ -675,7 +679,8 @@ const struct cli_command backup_command = {
         "have no "
         "owner, the others are saved, and the exit code is 1. An existing backup is "
         "never overwritten. A directory without backup.json holds an incomplete backup; run the "
-        "same command again to replace it. Use slotctl restore DIR to load the keys into a cluster "
+        "same command again to replace it. Its complete files are then kept in a subdirectory. Use "
+        "slotctl restore DIR to load the keys into a cluster "
         "of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },

@@ -889,7 +889,7 @@ Test(console_backup, a_killed_backup_keeps_the_file_of_a_failed_primary, CASE_TE
     node_restart(cluster->nodes[0]);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 0");
     cluster_wait_ok(cluster, 20000);
-    cr_expect_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), folder("b")), 1, "%s",
+    cr_expect_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), folder("b")), 0, "%s",
         slotctl_output);
     cr_expect_eq(file_size(folder("b/incomplete-1/shard-A.rdb")), size, "%s", slotctl_output);
 }
