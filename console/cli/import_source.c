@@ -6,6 +6,7 @@
 #include "console/cli/import.h"
 
 #include "common/crc64.h"
+#include "common/number.h"
 #include "console/cli/cli_config.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -366,6 +367,7 @@ static void import_check_field_expiry(struct import *import, const char *info)
     bool slotd = redis && valkey;
     if (!redis && !valkey)
         return;
+    import->room.expiring = true;
     int format = slotd ? import_has_valkey_format(import) : valkey;
     for (int i = 0; i < (int)model->node_count; i++) {
         const char *version = model->nodes[i]->figures.version;
@@ -390,6 +392,21 @@ static void import_read_memory(struct import *import)
     freeReplyObject(reply);
 }
 
+/* Of several sources, the one whose clock is furthest behind counts. */
+static void import_compare_clock(struct import *import)
+{
+    struct bytes argv[] = { BYTES("TIME") }, text;
+    int64_t seconds;
+    redisReply *reply = import_ask_optional(import, argv, 1);
+    if (reply != NULL && reply->elements == 2 && reply_text(reply->element[0], &text) &&
+        number_parse(text, &seconds) && seconds > 0 && seconds < INT64_MAX / 1000) {
+        int64_t ms = seconds * 1000 - client_wall_clock(), *ahead = &import->room.source_ahead;
+        if (llabs(ms) > MODEL_CLOCKS_APART_MS && (*ahead == 0 || ms < *ahead))
+            *ahead = ms;
+    }
+    freeReplyObject(reply);
+}
+
 static bool import_count_keys(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
@@ -405,6 +422,7 @@ static bool import_count_keys(struct import *import)
         }
         freeReplyObject(reply);
         import_read_memory(import);
+        import_compare_clock(import);
     }
     import->total = cli_databases_sum(&import->databases, true);
     import_has_restarted(import); /* notes the run IDs */

@@ -509,6 +509,19 @@ static bool guard_check_follow(
            guard_check_overwrite(model, request, error);
 }
 
+/* `node` is about to serve the keys of `other`. */
+static bool guard_check_clock(const struct model *model, int node, int other, struct error *error)
+{
+    struct format ahead;
+    int64_t ms = model_node_expires_early(model->nodes[node], model->nodes[other]);
+    return ms == 0 ||
+           error_set(error,
+               "the clock of %s is %s ahead of that of %s, so data with less time to live would be "
+               "lost. Synchronize the clocks first",
+               finding_node_name(model, node).text, format_duration(&ahead, ms),
+               finding_node_name(model, other).text);
+}
+
 /* --- failovers --- */
 
 /* While the primary is running, its documents can still be saved. */
@@ -554,6 +567,7 @@ static bool guard_check_hand_over(
                 : "wait until it reconnects; slotctl check may show the cause");
     if (!guard_check_followers(model, primary, error) ||
         !guard_check_json(model, replica, primary, error) ||
+        !guard_check_clock(model, replica, primary, error) ||
         !guard_check_inherits_moves(model, replica, primary, error) ||
         !guard_check_strays(model, replica, primary, error))
         return false;
@@ -688,10 +702,12 @@ bool guard_permits(
         return guard_check_overwrite(model, request, error);
     if (request->action == GUARD_FOLLOW)
         return guard_check_follow(model, request, error);
-    if (request->action == GUARD_MOVE)
+    if (request->action == GUARD_MOVE) /* even MIGRATE sends absolute times for hash fields */
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&
-               guard_check_last_copy(model, node, error);
+               guard_check_last_copy(model, node, error) &&
+               (model->nodes[peer]->figures.expiring_hashes <= 0 ||
+                   guard_check_clock(model, node, peer, error));
     if (request->action == GUARD_RETIRE)
         return guard_check_retire(model, node, error);
     if (model_node_is_lost(model->nodes[node]))

@@ -9,7 +9,6 @@
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/plan_build.h"
-#include <stdlib.h>
 
 /* Whether the primary and its replicas have these commands. A replica that does not answer has no
  * version, and is no obstacle. */
@@ -90,11 +89,10 @@ struct plan_method plan_method_choose(const struct plan *plan, const struct plan
         error_set(why, "%s would have to evict keys", finding_node_name(model, to).text);
         return keys;
     }
-    if (model->nodes[from]->figures.expires > 0 && /* only MIGRATE sends relative expiry times */
-        llabs(model->nodes[to]->clock_ahead - model->nodes[from]->clock_ahead) >
-            MODEL_CLOCKS_APART_MS) {
-        error_set(why, "the clocks of %s and %s differ", finding_node_name(model, from).text,
-            finding_node_name(model, to).text);
+    /* Only MIGRATE sends the expiry times of keys as relative ones. */
+    if (model_node_expires_early(model->nodes[to], model->nodes[from]) > 0) {
+        error_set(why, "the clock of %s is ahead of that of %s", finding_node_name(model, to).text,
+            finding_node_name(model, from).text);
         return keys;
     }
     struct plan_method method = { .commands = migration_job_commands(&model->nodes[from]->figures),

@@ -401,8 +401,16 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
         "%s", slotctl_output);
     node_expect(target, "v", "GET {06S}");
     node_expect(old, "OK", "SET k v EX 1800");
-    slotctl("-p %d --dry-run import %s", node_port(source), node_address(old));
-    cr_expect(slotctl_printed("ahead of this host's"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(source), node_address(old)), 1);
+    cr_expect(slotctl_printed("ahead of that of this host"), "%s", slotctl_output);
+
+    bad_host_begin((struct bad_host){ .clock_ahead_s = -3600 });
+    struct node *late = node_start("");
+    bad_host_end();
+    node_expect(late, "OK", "SET k v EX 1800");
+    cr_expect_eq(
+        slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(late)), 1);
+    cr_expect(slotctl_printed("ahead of that of the source"), "%s", slotctl_output);
 }
 
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)
