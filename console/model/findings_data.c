@@ -133,7 +133,8 @@ static void findings_find_last_copy(
         if (model->nodes[i]->syncs && primary->figures.keys > 0) {
             finding_advise(finding,
                 "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
-                "then add them to the primary: %s restore FILE --missing. Existing keys keep the "
+                "add them to the primary afterwards: %s restore FILE --missing. Existing keys keep "
+                "the "
                 "primary's values, which may be older; --replace restores the replica's values "
                 "instead, but undoes changes since the primary started",
                 recovery_backup_describe_memory(model, i).text,

@@ -204,7 +204,7 @@ static void findings_find_no_link(
                 "them (its primary has %s)",
                 recovery_backup_describe_memory(model, i).text,
                 format_keys(&its, model->nodes[primary]->figures.keys));
-            if (node->figures.keys > 2 * model->nodes[primary]->figures.keys)
+            if (node->figures.keys > 10 * model->nodes[primary]->figures.keys)
                 finding->severity = FINDING_PROBLEM;
         } else if (recovery_may_have_more(model, i)) {
             finding_advise(finding,

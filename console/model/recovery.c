@@ -359,7 +359,7 @@ bool recovery_may_have_more(const struct model *model, int replica)
         return false;
     /* Every full sync replaces a history, so it takes more evidence while one is in progress. */
     return !model->nodes[replica]->syncs || missed % PING_BYTES != 0 ||
-           own->keys - own->expires > its->keys - its->expires || own->keys > 2 * its->keys;
+           recovery_was_restarted(its, own) || own->keys - own->keys / 10 > its->keys;
 }
 
 /* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it

@@ -116,9 +116,10 @@ bool recovery_is_automatic(const struct model *model, int primary, const struct 
  * reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
 /* Whether the replica isn't connected to its primary, which answers, and the replication IDs and
- * offsets don't show that the primary has all its writes. During a full sync, it must also have
- * more keys or a higher offset. Unlike a last copy, it may be the outdated one of the two, so this
- * is a reason to save its keys, but not to promote it. */
+ * offsets don't show that the primary has all its writes. During a full sync, the primary must
+ * also have restarted, or have a lower offset or a tenth fewer keys. Unlike a last copy, the
+ * replica may be the outdated one of the two, so this is a reason to save its keys, but not to
+ * promote it. */
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the replica follows a primary that another node has replaced. */
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);

@@ -202,8 +202,12 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "%s", recovery_describe_strays(model, &recovery).text);
         if (capacity_to_evict(model->nodes[replica]) > 0)
             plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
+        else if (model_node_expires_early(model->nodes[replica], model->nodes[primary]) > 0)
+            plan_note(plan, "warning: the clock of %s is ahead, so keys will expire too early",
+                plan->nodes[to].name);
         else if (!model_node_is_lost(model->nodes[primary]) && !is_replaced &&
-                 !recovery_risks_sync(model, replica) && risk.text[0] == '\0' &&
+                 !recovery_risks_sync(model, replica) &&
+                 !recovery_has_orphaned_keys(model, replica) && risk.text[0] == '\0' &&
                  !model_node_has_disk_error(model->nodes[replica]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
@@ -252,6 +256,9 @@ bool plan_failover_check_consent(
                    ? recovery_describe_alternative(model, primary, &recovery).text
                : recovery_risks_sync(model, replica)
                    ? "see slotctl check first, because waiting may lose the replica's keys instead"
+               : recovery_has_orphaned_keys(model, replica)
+                   ? "a synchronization will replace the replica's keys, so if the primary may "
+                     "have lost any, first run SAVE on the replica and copy its RDB file"
                    : "it is safer to let the replica synchronize first");
 }
 

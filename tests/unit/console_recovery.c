@@ -734,9 +734,36 @@ Test(console_recovery, a_syncing_replica_with_more_keys_is_saved_at_once)
     fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:90\r\n");
     expect_advice("replica-not-connected", "at once run SAVE on 7005");
     cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
-    fake_cluster_say(model, 7001, "master_replid:new\r\ndb0:keys=307,expires=0\r\n");
+    fake_cluster_say(model, 7001, "master_replid:new\r\ndb0:keys=306,expires=0\r\n");
     fake_cluster_update(model);
     cr_expect_not(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
+
+    /* After a restart of the primary, its keys may all be new ones. */
+    set_replica(
+        307, "master_replid:old\r\nmaster_link_down_since_seconds:20\r\nmaster_sync_in_progress:1");
+    fake_cluster_say(
+        model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\ndb0:keys=400,expires=0\r\n");
+    expect_advice("replica-not-connected", "at once run SAVE on 7005");
+}
+
+Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
+{
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005),
+        target = fake_cluster_find(model, 7002);
+    struct guard_request failover = { GUARD_HAND_OVER, replica, primary },
+                         move = { GUARD_MOVE, target, primary };
+    struct error error;
+    for (size_t i = 0; i < model->node_count; i++) {
+        model->nodes[i]->figures.clock_us = 1;
+        model->nodes[i]->clock_ahead = (int)i == primary ? 0 : 3600000;
+    }
+    model->nodes[primary]->figures.expires = 0;
+    cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
+    model->nodes[primary]->figures.expires = 1;
+    cr_expect(!guard_permits(model, &failover, &error) && strstr(error.text, "ahead") != NULL);
+    cr_expect(guard_permits(model, &move, &error), "MIGRATE is safe for keys: %s", error.text);
+    model->nodes[primary]->figures.expiring_hashes = 1;
+    cr_expect(!guard_permits(model, &move, &error) && strstr(error.text, "ahead") != NULL);
 }
 
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
