@@ -41,8 +41,8 @@ struct backup_shard {
     char source_name[64], version[MODEL_VERSION_MAX];
     struct address primary_address, source_address;
     bool from_replica;
-    uint64_t epoch;                                        /* of the primary */
-    char run_id[NODE_ID_LEN + 1], replid[NODE_ID_LEN + 1]; /* of the primary */
+    uint64_t epoch; /* of the primary, as are the two IDs */
+    char run_id[NODE_ID_LEN + 1], replid[NODE_ID_LEN + 1];
     struct slot_set slots;
     int64_t expected;   /* key count reported by the primary */
     int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
@@ -619,8 +619,7 @@ static int backup_do(struct backup *backup, const char *path)
         snprintf(kept, sizeof kept,
             "\na primary has failed, restarted or been replaced, so the files that were already "
             "complete may have the last copy of some keys. They were kept in %s "
-            "(see " BACKUP_SET_ASIDE "*); "
-            "slotctl restore FILE --missing restores keys from them",
+            "(see " BACKUP_SET_ASIDE "*); slotctl restore FILE --missing restores keys from them",
             path);
     if (ok && !slot_set_is_empty(&backup->missing))
         return cli_fail(backup->cli, CLI_PROBLEM,
@@ -676,12 +675,10 @@ const struct cli_command backup_command = {
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
         "If slots move during the backup, slotctl starts over, up to three times. If some slots "
-        "have no "
-        "owner, the others are saved, and the exit code is 1. An existing backup is "
+        "have no owner, the others are saved, and the exit code is 1. An existing backup is "
         "never overwritten. A directory without backup.json holds an incomplete backup; run the "
         "same command again to replace it. Its complete files are then kept in a subdirectory. Use "
-        "slotctl restore DIR to load the keys into a cluster "
-        "of any size.",
+        "slotctl restore DIR to load the keys into a cluster of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },
     .words_min = 1,

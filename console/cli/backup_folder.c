@@ -74,6 +74,14 @@ static void backup_folder_remove_files(const struct backup_folder *folder)
         closedir(files);
 }
 
+/* Removes the marker file. Without it, nobody deletes the other files. */
+static void backup_folder_leave(struct backup_folder *folder)
+{
+    unlinkat(folder->fd, BACKUP_UNFINISHED, 0);
+    close(folder->mark);
+    folder->mark = -1;
+}
+
 bool backup_folder_begin(struct backup_folder *folder, const char *path, struct error *error)
 {
     *folder = (struct backup_folder){ .fd = -1, .mark = -1 };
@@ -93,6 +101,10 @@ bool backup_folder_begin(struct backup_folder *folder, const char *path, struct 
         close(folder->mark);
         folder->mark = -1;
         return error_set(error, "another slotctl is writing a backup to %s", path);
+    }
+    if (faccessat(folder->fd, BACKUP_DESCRIPTION, F_OK, 0) == 0) {
+        backup_folder_leave(folder);
+        return error_set(error, "another slotctl has just written a backup to %s", path);
     }
     return true;
 }
@@ -170,11 +182,8 @@ bool backup_folder_set_aside(struct backup_folder *folder)
         fsync(aside);
         close(aside);
     }
-    if (!ok && folder->mark >= 0) { /* without the marker, nobody deletes the files */
-        unlinkat(folder->fd, BACKUP_UNFINISHED, 0);
-        close(folder->mark);
-        folder->mark = -1;
-    }
+    if (!ok && folder->mark >= 0)
+        backup_folder_leave(folder);
     return aside >= 0 || !ok;
 }
 
@@ -182,12 +191,11 @@ void backup_folder_close(struct backup_folder *folder)
 {
     if (folder->mark >= 0) {
         backup_folder_remove_files(folder);
-        unlinkat(folder->fd, BACKUP_UNFINISHED, 0);
-        close(folder->mark);
+        backup_folder_leave(folder);
     }
     if (folder->made)
         rmdir(folder->path); /* only succeeds if it is empty */
     if (folder->fd >= 0)
         close(folder->fd);
-    folder->mark = folder->fd = -1;
+    folder->fd = -1;
 }

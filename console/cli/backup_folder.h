@@ -10,9 +10,8 @@
 
 #define BACKUP_DESCRIPTION "backup.json"
 #define BACKUP_UNFINISHED "backup.json.part" /* the marker, and later the new manifest */
-#define BACKUP_SET_ASIDE                                                                           \
-    "incomplete-"            /* and a number: a subdirectory with the files of an attempt */
-enum { BACKUP_VERSION = 1 }; /* of the manifest */
+#define BACKUP_SET_ASIDE "incomplete-"       /* and a number, see backup_folder_set_aside */
+enum { BACKUP_VERSION = 1 };                 /* of the manifest */
 
 struct backup_folder {
     char path[PATH_MAX];
@@ -26,7 +25,7 @@ struct backup_folder {
 bool backup_folder_check(const char *path, struct error *error);
 /* Creates the directory, accessible only to its owner, and creates and locks the marker file. */
 bool backup_folder_begin(struct backup_folder *folder, const char *path, struct error *error);
-/* Removes the remains of an interrupted backup. Fails if backup_folder_set_aside has. */
+/* Removes the remains of an interrupted backup. Refuses if they couldn't be set aside. */
 bool backup_folder_clear(struct backup_folder *folder, struct error *error);
 
 /* Opens a new file under a temporary name, accessible only to its owner. Returns -1 on failure. */

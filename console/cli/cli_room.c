@@ -101,8 +101,7 @@ int cli_room_announce(struct cli_room *room, double certain)
         return CLI_DONE;
     return cli_fail(cli, CLI_PROBLEM,
         "nothing was written: %s. Raise its maxmemory, add --accept-loss, or omit --yes and "
-        "confirm "
-        "the plan at the prompt",
+        "confirm the plan at the prompt",
         refusal.text);
 }
 

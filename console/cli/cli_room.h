@@ -1,6 +1,7 @@
 /* Keeps `restore` and `import` from making the cluster evict keys. As for a reshard, the plan names
  * the nodes that have too little room, and only --accept-loss or a confirmation at the prompt
- * accepts evictions. Since sizes are estimates, the room is also watched while keys are written. */
+ * accepts evictions. Since sizes are estimates, the room is also watched while keys are written.
+ * A node whose clock is ahead drops keys, too, so the clocks are checked here as well. */
 #ifndef CONSOLE_CLI_CLI_ROOM_H
 #define CONSOLE_CLI_CLI_ROOM_H
 
@@ -24,7 +25,7 @@ struct cli_room {
 
 #define CLI_ROOM_OPTION                                                                            \
     {                                                                                              \
-        "--accept-loss", NULL, "write all keys even if keys are evicted or expire too early"       \
+        "--accept-loss", NULL, "write all keys even if some are evicted or expire too early"       \
     }
 #define CLI_ROOM_FIELD                                                                             \
     {                                                                                              \

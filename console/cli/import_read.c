@@ -6,7 +6,6 @@
  * and the key is read again if they differ. */
 #include "console/cli/import.h"
 
-#include "common/number.h"
 #include "console/cli/cli_route.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -187,15 +186,10 @@ static void import_read_again(struct import *import, struct import_key *key)
 /* Reads the clock of an old source. */
 static void import_read_clock(struct import *import)
 {
-    struct bytes argv[] = { BYTES("TIME") }, text;
-    int64_t seconds, us;
+    struct bytes argv[] = { BYTES("TIME") };
     redisReply *reply = import_ask(import, argv, 1);
-    if (reply != NULL && reply->elements == 2 && reply_text(reply->element[0], &text) &&
-        number_parse(text, &seconds) && reply_text(reply->element[1], &text) &&
-        number_parse(text, &us))
-        import->clock = seconds * 1000 + us / 1000;
-    if (reply != NULL)
-        freeReplyObject(reply);
+    reply_time(reply, &import->clock);
+    freeReplyObject(reply);
 }
 
 static void import_on_size(void *context, struct client_answer *answer)

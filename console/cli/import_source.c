@@ -6,7 +6,6 @@
 #include "console/cli/import.h"
 
 #include "common/crc64.h"
-#include "common/number.h"
 #include "console/cli/cli_config.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -395,12 +394,11 @@ static void import_read_memory(struct import *import)
 /* Of several sources, the one whose clock is furthest behind counts. */
 static void import_compare_clock(struct import *import)
 {
-    struct bytes argv[] = { BYTES("TIME") }, text;
-    int64_t seconds;
+    struct bytes argv[] = { BYTES("TIME") };
+    int64_t clock;
     redisReply *reply = import_ask_optional(import, argv, 1);
-    if (reply != NULL && reply->elements == 2 && reply_text(reply->element[0], &text) &&
-        number_parse(text, &seconds) && seconds > 0 && seconds < INT64_MAX / 1000) {
-        int64_t ms = seconds * 1000 - client_wall_clock(), *ahead = &import->room.source_ahead;
+    if (reply_time(reply, &clock)) {
+        int64_t ms = clock - client_wall_clock(), *ahead = &import->room.source_ahead;
         if (llabs(ms) > MODEL_CLOCKS_APART_MS && (*ahead == 0 || ms < *ahead))
             *ahead = ms;
     }

@@ -121,3 +121,15 @@ bool reply_redirect_parse(const redisReply *reply, struct reply_redirect *redire
     redirect->host[host.len] = '\0';
     return true;
 }
+
+bool reply_time(const redisReply *reply, int64_t *ms)
+{
+    struct bytes text;
+    int64_t seconds, us;
+    if (reply == NULL || reply->elements != 2 || !reply_text(reply->element[0], &text) ||
+        !number_parse(text, &seconds) || !reply_text(reply->element[1], &text) ||
+        !number_parse(text, &us) || seconds < 0 || seconds > UINT32_MAX || us < 0 || us > 999999)
+        return false;
+    *ms = seconds * 1000 + us / 1000;
+    return true;
+}

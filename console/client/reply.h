@@ -29,5 +29,7 @@ struct reply_redirect {
     uint16_t port;
 };
 bool reply_redirect_parse(const redisReply *reply, struct reply_redirect *redirect);
+/* Reads the reply to TIME, as milliseconds since 1970. False: it is something else, or NULL. */
+bool reply_time(const redisReply *reply, int64_t *ms);
 
 #endif
