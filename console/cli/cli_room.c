@@ -51,29 +51,29 @@ static bool cli_room_would_evict(
                arrival, why) == CAPACITY_EVICTS;
 }
 
-/* Expiry times are absolute, so a clock that is ahead deletes keys early: a node's, or ours where
- * `restore` decides which keys to skip. Returns false in the first case, if keys expire. */
-static bool cli_room_check_clocks(const struct cli_room *room)
+/* Expiry times are absolute, and the plan can't know all of them: they may be inside hashes, or be
+ * set while `import --follow` runs. */
+static int cli_room_check_clocks(const struct cli_room *room)
 {
-    const struct model *model = room->cli->model;
+    struct cli *cli = room->cli;
     struct format apart;
-    bool is_safe = true, has_warned = false;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        int64_t ms = model->nodes[i]->clock_ahead - room->source_ahead;
-        if (model->nodes[i]->slot_count == 0 || model->nodes[i]->figures.clock_us <= 0 ||
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        int64_t ms = node->clock_ahead - room->source_ahead;
+        if (node->slot_count == 0 || node->figures.clock_us <= 0 ||
             llabs(ms) <= MODEL_CLOCKS_APART_MS)
             continue;
-        if (!has_warned)
-            cli_announce(room->cli,
-                "warning: the clock of %s is %s %s that of %s, so keys may expire at the wrong "
-                "time",
-                finding_node_name(model, i).text, format_duration(&apart, llabs(ms)),
-                ms > 0 ? "ahead of" : "behind",
-                room->source_ahead != 0 ? "the source" : "this host");
-        has_warned = true;
-        is_safe &= ms < 0 || !room->expiring;
+        cli_announce(cli,
+            "warning: the clock of %s is %s %s that of %s, so keys may expire at the wrong time",
+            finding_node_name(cli->model, i).text, format_duration(&apart, llabs(ms)),
+            ms > 0 ? "ahead of" : "behind", room->source_ahead != 0 ? "the source" : "this host");
+        if (room->accepted || cli->options.dry_run)
+            break;
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was written, because the clocks differ. Synchronize them, or add "
+            "--accept-loss");
     }
-    return is_safe;
+    return CLI_DONE;
 }
 
 int cli_room_announce(struct cli_room *room, double certain)
@@ -81,10 +81,9 @@ int cli_room_announce(struct cli_room *room, double certain)
     struct cli *cli = room->cli;
     struct error why, refusal = { "" };
     bool evicts = false;
-    if (!cli_room_check_clocks(room) && !room->accepted && !cli->options.dry_run)
-        return cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because keys would expire too early. Synchronize the clocks, or "
-            "add --accept-loss");
+    int code = cli_room_check_clocks(room);
+    if (code != CLI_DONE)
+        return code;
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         int64_t bytes = 0;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)

@@ -15,7 +15,7 @@ struct cli_room {
     bool accepted; /* the user accepts evictions */
     /* For the plan; the caller adds them up. */
     int64_t bytes[SLOT_COUNT]; /* memory needed by the keys of each slot */
-    bool expiring;             /* some of the keys, or of their hash fields, expire */
+    bool expiring;             /* some of the keys expire */
     int64_t source_ahead; /* ms that their server's clock is ahead of ours; 0: about the same */
 
     struct cli_room_node *nodes; /* owned; all that the model had at cli_room_begin */

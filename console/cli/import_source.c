@@ -366,7 +366,6 @@ static void import_check_field_expiry(struct import *import, const char *info)
     bool slotd = redis && valkey;
     if (!redis && !valkey)
         return;
-    import->room.expiring = true;
     int format = slotd ? import_has_valkey_format(import) : valkey;
     for (int i = 0; i < (int)model->node_count; i++) {
         const char *version = model->nodes[i]->figures.version;
@@ -391,18 +390,24 @@ static void import_read_memory(struct import *import)
     freeReplyObject(reply);
 }
 
-/* Of several sources, the one whose clock is furthest behind counts. */
+/* Of several sources, the one whose clock is furthest off counts. Servers before Redis 6.2 have no
+ * time in INFO, and the user may not be allowed to run TIME. */
 static void import_compare_clock(struct import *import)
 {
-    struct bytes argv[] = { BYTES("TIME") };
-    int64_t clock;
-    redisReply *reply = import_ask_optional(import, argv, 1);
-    if (reply_time(reply, &clock)) {
-        int64_t ms = clock - client_wall_clock(), *ahead = &import->room.source_ahead;
-        if (llabs(ms) > MODEL_CLOCKS_APART_MS && (*ahead == 0 || ms < *ahead))
-            *ahead = ms;
+    struct bytes server[] = { BYTES("INFO"), BYTES("server") }, time[] = { BYTES("TIME") }, info;
+    redisReply *reply = import_ask_optional(import, server, 2);
+    int64_t clock =
+        reply_text(reply, &info) ? reply_field_number(info, "server_time_usec", 0) / 1000 : 0;
+    if (clock <= 0) {
+        freeReplyObject(reply);
+        reply = import_ask_optional(import, time, 1);
+        reply_time(reply, &clock);
     }
     freeReplyObject(reply);
+    int64_t ms = clock - client_wall_clock();
+    if (clock > 0 && llabs(ms) > MODEL_CLOCKS_APART_MS &&
+        llabs(ms) > llabs(import->room.source_ahead))
+        import->room.source_ahead = ms;
 }
 
 static bool import_count_keys(struct import *import)

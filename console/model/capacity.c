@@ -99,17 +99,40 @@ int64_t capacity_to_evict(const struct model_node *node)
     return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
-struct finding_text capacity_describe_eviction(const struct model *model, int node)
+/* Its own primary may be down, so it is also compared with most of the others. */
+bool capacity_expires_early(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int sum = 0;
+    if (node->figures.expires <= 0 && node->figures.expiring_hashes <= 0)
+        return false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        bool is_ahead = model_node_clock_lead(node, other) > 0;
+        if (is_ahead && node_id_equal(&other->id, &node->primary))
+            return true;
+        if (other != node && other->figures.clock_us > 0)
+            sum += is_ahead ? 1 : -1;
+    }
+    return sum > 0;
+}
+
+struct finding_text capacity_advise_on_promotion(const struct model *model, int node)
 {
     const struct model_node *own = model->nodes[node];
     int64_t bytes = capacity_to_evict(own), all = own->figures.dataset;
     struct finding_text text = { "" };
     struct format limit, part, whole;
+    size_t len = 0;
+    if (capacity_expires_early(model, node))
+        len = text_print(text.text, sizeof text.text,
+            "correct the clock of %s first: it is ahead, so as a primary the node would delete "
+            "data with an expiry too early%s",
+            finding_node_name(model, node).text, bytes > 0 ? "; and " : "");
     if (bytes > 0)
-        text_print(text.text, sizeof text.text,
+        text_print(text.text + len, sizeof text.text - len,
             "raise the maxmemory of %s first: with %s, it would evict about %s of its %s of keys "
-            "as a "
-            "primary",
+            "as a primary",
             finding_node_name(model, node).text, format_bytes(&limit, own->figures.memory_max),
             format_bytes(&part, bytes),
             format_bytes(&whole, all > 0 ? all : finding_counted_memory(own)));

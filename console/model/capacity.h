@@ -1,5 +1,5 @@
-/* Whether a node can hold the keys of another: it needs their databases, and room below its
- * maxmemory. Whatever moves keys, assigns a replica or promotes one asks this. */
+/* Whether a node can hold the keys of another: it needs their databases, room below its maxmemory,
+ * and a correct clock. Whatever moves keys, assigns a replica or promotes one asks this. */
 #ifndef CONSOLE_MODEL_CAPACITY_H
 #define CONSOLE_MODEL_CAPACITY_H
 
@@ -26,8 +26,10 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
-/* The advice to prevent that, with these numbers; empty if it would evict nothing. */
-struct finding_text capacity_describe_eviction(const struct model *model, int node);
+/* Whether the replica has data with an expiry, and its clock is ahead of the other nodes'. */
+bool capacity_expires_early(const struct model *model, int node);
+/* The advice to prevent both, with these numbers; empty if it would drop nothing as a primary. */
+struct finding_text capacity_advise_on_promotion(const struct model *model, int node);
 /* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
  * writes such keys to another database, and slotd stops replicating. */
 bool capacity_lacks_database(const struct model_node *node, const struct model_node *source);

@@ -158,7 +158,7 @@ static void findings_find_last_copy(
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
-        struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
+        struct finding_text save = { "" }, room = capacity_advise_on_promotion(model, i);
         char instead[2 * sizeof save] = "";
         struct format uptime;
         /* Expired keys advance the offset as writes do, so only the user knows which is worse. */

@@ -513,8 +513,9 @@ static bool guard_check_follow(
 static bool guard_check_clock(const struct model *model, int node, int other, struct error *error)
 {
     struct format ahead;
-    int64_t ms = model_node_expires_early(model->nodes[node], model->nodes[other]);
-    return ms == 0 ||
+    const struct model_figures *its = &model->nodes[other]->figures;
+    int64_t ms = model_node_clock_lead(model->nodes[node], model->nodes[other]);
+    return ms <= 0 || (its->expires <= 0 && its->expiring_hashes <= 0) ||
            error_set(error,
                "the clock of %s is %s ahead of that of %s, so data with less time to live would be "
                "lost. Synchronize the clocks first",
@@ -598,9 +599,9 @@ static bool guard_check_capacity(const struct model *model, const struct guard_r
     if (capacity_lacks_database(model->nodes[request->node], primary) &&
         !model_node_is_lost(primary) && !recovery_is_last_copy(model, request->node))
         return capacity_fail(model, request->node, request->peer, error);
-    return !recovery->evicts || request->accepts_loss ||
+    return !recovery->drops_keys || request->accepts_loss ||
            error_set(error, "%s. Or accept the loss: slotctl failover %s --%s --accept-loss",
-               capacity_describe_eviction(model, request->node).text,
+               capacity_advise_on_promotion(model, request->node).text,
                finding_node_name(model, request->node).text,
                recovery->has_votes && model_node_is_lost(primary) ? "force" : "takeover");
 }

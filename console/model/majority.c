@@ -10,7 +10,7 @@ static bool majority_loses_keys(const struct model *model, int primary, int repl
     if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
         return !model_node_is_slotd(model->nodes[replica]) &&
                (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
-    return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts;
+    return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.drops_keys;
 }
 
 /* The best replica that may stand for election, if its primary is down and that election could

@@ -495,7 +495,10 @@ static int recovery_best_replica(
     int best = model_best_replica(model, model->nodes[primary]);
     for (unsigned r = 0; r < count && best != MODEL_NOBODY; r++)
         if (!model_node_is_lost(model->nodes[replicas[r]]) &&
-            recovery_has_more(model, primary, replicas[r], best))
+            (recovery_has_more(model, primary, replicas[r], best) ||
+                (capacity_expires_early(model, best) &&
+                    !capacity_expires_early(model, replicas[r]) &&
+                    !recovery_has_more(model, primary, best, replicas[r]))))
             best = replicas[r];
     return best;
 }
@@ -632,8 +635,10 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         if (recovery.copy != RECOVERY_NO_COPY)
             recovery.strays = is_unknown ? RECOVERY_STRAYS_UNKNOWN
                                          : recovery_count_strays(model, recovery.replica);
-        recovery.evicts = capacity_to_evict(successor) > 0 &&
-                          capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS;
+        recovery.drops_keys =
+            capacity_expires_early(model, recovery.replica) ||
+            (capacity_to_evict(successor) > 0 &&
+                capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS);
     }
     /* A replica of Redis or Valkey syncs from whichever node has the address of its primary now. */
     if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
@@ -661,7 +666,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
                               !recovery_refuses_force(model->nodes[recovery.replica]);
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.other_count == 0 &&
-        !recovery.evicts && recovery.strays == 0 &&
+        !recovery.drops_keys && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         recovery.disk == RECOVERY_DISK_EMPTY;
     recovery.needs_consent =

@@ -61,9 +61,10 @@ struct recovery {
     bool file_may_be_newer;
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */
-    bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
-    bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
-    bool has_votes; /* a replica can be elected, see takeover_can_be_elected() */
+    /* As a primary, `replica` would evict more than a few keys, or expire keys early. */
+    bool drops_keys;
+    bool has_ended;      /* the primary's host confirms it; otherwise it may still accept writes */
+    bool has_votes;      /* a replica can be elected, see takeover_can_be_elected() */
     bool can_be_elected; /* `replica` has data, and can take over with FORCE instead of TAKEOVER */
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */

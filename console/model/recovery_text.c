@@ -163,6 +163,8 @@ struct finding_text recovery_describe_loss(
         recovery->strays > 0 ? "apart from keys of other shards, " : "",
         !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
             ? "apart from evictions, "
+        : capacity_expires_early(model, recovery->replica)
+            ? "apart from keys that expire too early, "
             : "",
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
@@ -567,9 +569,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     struct recovery_backup backup = recovery_backup_describe_all(model, primary, recovery);
     size_t len =
         text_print(text, size, "%s", recovery_advise_on_unreachable(model, primary, recovery).text);
-    if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
+    if (recovery->drops_keys && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
-            capacity_describe_eviction(model, recovery->replica).text);
+            capacity_advise_on_promotion(model, recovery->replica).text);
     if (backup.text[0] != '\0')
         len += text_print(text + len, size - len, "%s. Then ", backup.text);
     if (recovery->strays > 0)

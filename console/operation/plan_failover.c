@@ -181,7 +181,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         plan->steps[0].accepts_loss =
             accepts_loss && (endangers || is_replaced || recovery.lost_has_more ||
-                                recovery.evicts || recovery.strays > 0);
+                                recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
@@ -200,11 +200,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 plan->nodes[to].name);
         if (recovery.strays > 0)
             plan_note(plan, "%s", recovery_describe_strays(model, &recovery).text);
-        if (capacity_to_evict(model->nodes[replica]) > 0)
-            plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
-        else if (model_node_expires_early(model->nodes[replica], model->nodes[primary]) > 0)
-            plan_note(plan, "warning: the clock of %s is ahead, so keys will expire too early",
-                plan->nodes[to].name);
+        struct finding_text advice = capacity_advise_on_promotion(model, replica);
+        if (advice.text[0] != '\0')
+            plan_note(plan, "%s", advice.text);
         else if (!model_node_is_lost(model->nodes[primary]) && !is_replaced &&
                  !recovery_risks_sync(model, replica) &&
                  !recovery_has_orphaned_keys(model, replica) && risk.text[0] == '\0' &&

@@ -199,8 +199,9 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     plan->node_count = kept;
     plan->notes[0] = '\0'; /* they advise restarting the primary */
     plan_note(plan, "%s", recovery_describe_loss(model, rejoin->old, recovery).text);
-    if (capacity_to_evict(model->nodes[recovery->replica]) > 0)
-        plan_note(plan, "%s", capacity_describe_eviction(model, recovery->replica).text);
+    struct finding_text advice = capacity_advise_on_promotion(model, recovery->replica);
+    if (advice.text[0] != '\0')
+        plan_note(plan, "%s", advice.text);
     plan_rejoin_note_deletion(rejoin, recovery->replica);
     return true;
 }

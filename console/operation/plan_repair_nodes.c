@@ -43,8 +43,8 @@ bool plan_repair_failover(const struct repair *repair)
     text_print(why, sizeof why, "%s%s%s%s%s: %s",
         recovery.strays > 0 ? recovery_describe_strays(model, &recovery).text : "",
         recovery.strays > 0 ? "; " : "",
-        recovery.evicts ? capacity_describe_eviction(model, replica).text : "",
-        recovery.evicts ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
+        recovery.drops_keys ? capacity_advise_on_promotion(model, replica).text : "",
+        recovery.drops_keys ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
         recovery_describe_alternative(model, primary, &recovery).text);
     if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
         return false;

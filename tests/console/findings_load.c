@@ -407,7 +407,8 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
     bad_host_begin((struct bad_host){ .clock_ahead_s = -3600 });
     struct node *late = node_start("");
     bad_host_end();
-    node_expect(late, "OK", "SET k v EX 1800");
+    node_expect(late, "OK", "SET k v"); /* it may get an expiry later */
+    node_expect(late, "OK", "ACL SETUSER default -time");
     cr_expect_eq(
         slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(late)), 1);
     cr_expect(slotctl_printed("ahead of that of the source"), "%s", slotctl_output);

@@ -764,6 +764,15 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     cr_expect(guard_permits(model, &move, &error), "MIGRATE is safe for keys: %s", error.text);
     model->nodes[primary]->figures.expiring_hashes = 1;
     cr_expect(!guard_permits(model, &move, &error) && strstr(error.text, "ahead") != NULL);
+
+    struct plan plan;
+    model->nodes[primary]->figures.clock_us = 0; /* as if it had never answered */
+    model->nodes[replica]->clock_ahead *= 2;
+    model->nodes[replica]->figures.expires = 1;
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error), &error,
+        "correct the clock of 7005 first");
+    cr_expect_eq(
+        recovery_find(model, primary, MODEL_NOBODY).replica, fake_cluster_find(model, 7004));
 }
 
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
