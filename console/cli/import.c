@@ -239,6 +239,15 @@ static struct error import_describe_strays(const struct import *import)
     return text;
 }
 
+/* Whether the source has been restarted or replaced since an interrupted run of this import. */
+static bool import_has_other_source(const struct import *import)
+{
+    const struct operation_file *file = import->cli->file;
+    const json_t *note = file != NULL ? operation_file_get_note(file) : NULL;
+    return note != NULL &&
+           (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids;
+}
+
 /* Fails if the source or this cluster has changed while the user was reading the plan. */
 static void import_check_plan(struct import *import)
 {
@@ -256,6 +265,11 @@ static void import_check_plan(struct import *import)
     else if (import->follow && !import->replace && import->cli->model->keys > 0)
         import_keep_failure(import, "this cluster has received keys since the plan was made, and "
                                     "--follow could overwrite them");
+    else if (import->replace && !import->room.accepted && import->cli->model->keys > 0 &&
+             import_has_other_source(import))
+        import_keep_failure(import,
+            "the source has been restarted or replaced since the last import, so this cluster may "
+            "have the only copy of newer values. Run slotctl backup, and then add --accept-loss");
 }
 
 /* Compares the source with what an interrupted run of this import has noted of it. Returns why keys
@@ -270,8 +284,7 @@ static struct error import_check_interrupted(const struct import *import)
     if (note == NULL)
         operation_file_note(file, json_pack("{s:I,s:I}", "keys", (json_int_t)import->total,
                                       "run_ids", (json_int_t)import->run_ids));
-    else if (import->total < keys &&
-             (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids)
+    else if (import->total < keys && import_has_other_source(import))
         error_set(&text,
             "the source was restarted or replaced after this import was interrupted, and now has "
             "%s instead of %s. This cluster may be missing keys that the source has lost",
@@ -321,7 +334,8 @@ static int import_report(struct import *import, const struct cli_keys *total)
         return cli_fail(cli, CLI_PROBLEM,
             "%s\nDon't switch over: the cluster may be missing writes. To start again, run the "
             "import with --follow --replace. Keys deleted at the source in the meantime will "
-            "remain here.",
+            "remain here. If the source has lost data, back up this cluster first: it may have the "
+            "only copy.",
             import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
         import->failure,

@@ -177,6 +177,8 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     expect_end(1, "Don't switch over");
 
     start_import(source, "--replace");
+    expect_end(1, "may have the only copy of newer values");
+    start_import(source, "--replace --accept-loss");
     wait_until_following();
     node_expect(source, "OK", "SELECT 2");
     node_expect(source, "OK", "SET a elsewhere");
