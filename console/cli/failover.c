@@ -45,7 +45,8 @@ const struct cli_command failover_command = {
     .summary = "make a replica the primary of its shard",
     .description =
         "NODE is the replica to promote, or a primary, in which case its most "
-        "up-to-date replica is promoted. Without options, the replica first receives "
+        "up-to-date replica is promoted; with --force or --takeover, that primary must be down. "
+        "Without options, the replica first receives "
         "all writes from the primary, so nothing is lost. (A replica that lacks the "
         "JSON documents is refused; with another implementation of JSON, they may "
         "differ. A Valkey replica is refused if it would delete keys in the slots of other "

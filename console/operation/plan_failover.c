@@ -134,6 +134,13 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     char name[64];
     *plan = (struct plan){ .kind = PLAN_FAILOVER, .mode = mode, .seconds = -1 };
     int replica = node, primary;
+    /* The node may have been a replica when the command was advised, or was last run. */
+    if (!model->nodes[node]->replica && mode != PLAN_FAILOVER_PLAIN &&
+        !model_node_is_lost(model->nodes[node]))
+        return error_set(error,
+            "%s is already a primary, and is running. To replace it without its consent, name the "
+            "replica that is to take over",
+            model_node_name(model, node, name, sizeof name));
     if (!model->nodes[node]->replica) {
         replica = mode == PLAN_FAILOVER_PLAIN ? model_best_replica(model, model->nodes[node])
                                               : recovery_find(model, node, MODEL_NOBODY).replica;

@@ -644,7 +644,7 @@ static void failover_and_wait(void)
     replica = cluster_replica_of(cluster, primary);
     cr_assert_not_null(replica);
     cr_expect_eq(slotctl("-p %d failover %d", port, port), 4, "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d failover %d --force --dry-run", port, port), 0);
+    cr_expect_eq(slotctl("-p %d failover %d --force --dry-run", port, node_port(replica)), 0);
     cr_expect(slotctl_printed("without --force nothing would be lost"), "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d failover %d --yes", port, port), 0, "%s", slotctl_output);
     cr_expect_str_eq(node_role(replica), "master");
