@@ -99,22 +99,15 @@ int64_t capacity_to_evict(const struct model_node *node)
     return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
-/* Its own primary may be down, so it is also compared with most of the others. */
+/* Any clock may be the wrong one, so the majority decides. Ours has a vote, too. */
 bool capacity_expires_early(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    int sum = 0;
-    if (node->figures.expires <= 0 && node->figures.expiring_hashes <= 0)
-        return false;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *other = model->nodes[i];
-        bool is_ahead = model_node_clock_lead(node, other) > 0;
-        if (is_ahead && node_id_equal(&other->id, &node->primary))
-            return true;
-        if (other != node && other->figures.clock_us > 0)
-            sum += is_ahead ? 1 : -1;
-    }
-    return sum > 0;
+    int votes = node->clock_ahead > MODEL_CLOCKS_APART_MS ? 1 : -1;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i] != node && model->nodes[i]->figures.clock_us > 0)
+            votes += model_node_clock_lead(node, model->nodes[i]) > 0 ? 1 : -1;
+    return votes > 0 && (node->figures.expires > 0 || node->figures.expiring_hashes > 0);
 }
 
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node)

@@ -509,18 +509,20 @@ static bool guard_check_follow(
            guard_check_overwrite(model, request, error);
 }
 
-/* `node` is about to serve the keys of `other`. */
-static bool guard_check_clock(const struct model *model, int node, int other, struct error *error)
+/* `node` is about to serve the keys of `other`. A clock that is behind deletes nothing, but MIGRATE
+ * converts expiry times to it, so the keys would expire early once it is corrected. */
+static bool guard_check_clock(
+    const struct model *model, int node, int other, bool moves, struct error *error)
 {
-    struct format ahead;
+    struct format apart;
     const struct model_figures *its = &model->nodes[other]->figures;
     int64_t ms = model_node_clock_lead(model->nodes[node], model->nodes[other]);
-    return ms <= 0 || (its->expires <= 0 && its->expiring_hashes <= 0) ||
+    return ms == 0 || (ms < 0 && !moves) || (its->expires <= 0 && its->expiring_hashes <= 0) ||
            error_set(error,
-               "the clock of %s is %s ahead of that of %s, so data with less time to live would be "
-               "lost. Synchronize the clocks first",
-               finding_node_name(model, node).text, format_duration(&ahead, ms),
-               finding_node_name(model, other).text);
+               "the clocks of %s and %s differ by %s, so data with an expiry could be deleted too "
+               "early. Synchronize them first",
+               finding_node_name(model, node).text, finding_node_name(model, other).text,
+               format_duration(&apart, ms > 0 ? ms : -ms));
 }
 
 /* --- failovers --- */
@@ -568,7 +570,7 @@ static bool guard_check_hand_over(
                 : "wait until it reconnects; slotctl check may show the cause");
     if (!guard_check_followers(model, primary, error) ||
         !guard_check_json(model, replica, primary, error) ||
-        !guard_check_clock(model, replica, primary, error) ||
+        !guard_check_clock(model, replica, primary, false, error) ||
         !guard_check_inherits_moves(model, replica, primary, error) ||
         !guard_check_strays(model, replica, primary, error))
         return false;
@@ -703,12 +705,11 @@ bool guard_permits(
         return guard_check_overwrite(model, request, error);
     if (request->action == GUARD_FOLLOW)
         return guard_check_follow(model, request, error);
-    if (request->action == GUARD_MOVE) /* even MIGRATE sends absolute times for hash fields */
+    if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&
                guard_check_last_copy(model, node, error) &&
-               (model->nodes[peer]->figures.expiring_hashes <= 0 ||
-                   guard_check_clock(model, node, peer, error));
+               guard_check_clock(model, node, peer, true, error);
     if (request->action == GUARD_RETIRE)
         return guard_check_retire(model, node, error);
     if (model_node_is_lost(model->nodes[node]))

@@ -89,13 +89,6 @@ struct plan_method plan_method_choose(const struct plan *plan, const struct plan
         error_set(why, "%s would have to evict keys", finding_node_name(model, to).text);
         return keys;
     }
-    if (model_node_clock_lead(model->nodes[to], model->nodes[from]) != 0) {
-        error_set(why,
-            "the clocks of %s and %s differ; this protects the expiry times of keys, but not those "
-            "of hash fields",
-            finding_node_name(model, from).text, finding_node_name(model, to).text);
-        return keys;
-    }
     struct plan_method method = { .commands = migration_job_commands(&model->nodes[from]->figures),
         .from_slotd = model_node_is_slotd(model->nodes[from]),
         .to_slotd = model_node_is_slotd(model->nodes[to]) };

@@ -397,9 +397,9 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
     cluster_wait_ok(two, 20000);
     node_expect(source, "OK", "SET {06S} v EX 1800"); /* slot 0 */
     cr_expect_eq(
-        slotctl("-p %d --yes reshard --to %d --range 0", node_port(source), node_port(target)), 0,
+        slotctl("-p %d --yes reshard --to %d --range 0", node_port(source), node_port(target)), 1,
         "%s", slotctl_output);
-    node_expect(target, "v", "GET {06S}");
+    node_expect(source, "v", "GET {06S}");
     node_expect(old, "OK", "SET k v EX 1800");
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(source), node_address(old)), 1);
     cr_expect(slotctl_printed("ahead of that of this host"), "%s", slotctl_output);

@@ -3,6 +3,7 @@
 #include "console/model/recovery.h"
 
 #include "console/model/build.h"
+#include "console/model/capacity.h"
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/operation_about.h"
@@ -746,6 +747,16 @@ Test(console_recovery, a_syncing_replica_with_more_keys_is_saved_at_once)
     expect_advice("replica-not-connected", "at once run SAVE on 7005");
 }
 
+/* The command may be one that was advised before the node was elected. */
+Test(console_recovery, a_forced_failover_does_not_replace_the_running_primary_that_it_names)
+{
+    struct plan plan;
+    struct error error;
+    expect_plan_refused(plan_failover_lossy(model, fake_cluster_find(model, 7001),
+                            PLAN_FAILOVER_FORCE, RECOVERY_OLD_COPY, &plan, &error),
+        &error, "already a primary");
+}
+
 Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
 {
     int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005),
@@ -760,15 +771,17 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     model->nodes[primary]->figures.expires = 0;
     cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
     model->nodes[primary]->figures.expires = 1;
-    cr_expect(!guard_permits(model, &failover, &error) && strstr(error.text, "ahead") != NULL);
-    cr_expect(guard_permits(model, &move, &error), "MIGRATE is safe for keys: %s", error.text);
-    model->nodes[primary]->figures.expiring_hashes = 1;
-    cr_expect(!guard_permits(model, &move, &error) && strstr(error.text, "ahead") != NULL);
+    expect_plan_refused(guard_permits(model, &failover, &error), &error, "Synchronize them");
+    expect_plan_refused(guard_permits(model, &move, &error), &error, "Synchronize them");
+    model->nodes[replica]->figures.expires = 1;
+    cr_expect_not(capacity_expires_early(model, replica), "it is the primary that is behind");
+    model->nodes[primary]->clock_ahead = 2 * 3600000;
+    cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
+    expect_plan_refused(guard_permits(model, &move, &error), &error, "Synchronize them");
 
     struct plan plan;
     model->nodes[primary]->figures.clock_us = 0; /* as if it had never answered */
     model->nodes[replica]->clock_ahead *= 2;
-    model->nodes[replica]->figures.expires = 1;
     expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error), &error,
         "correct the clock of 7005 first");
     cr_expect_eq(
