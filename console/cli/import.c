@@ -239,13 +239,45 @@ static struct error import_describe_strays(const struct import *import)
     return text;
 }
 
-/* Whether the source has been restarted or replaced since an interrupted run of this import. */
+/* What an operation notes about its source. */
+static json_t *import_make_note(const struct import *import)
+{
+    enum { NOTED_SOURCES = 3 }; /* the note has little room */
+    char address[ADDRESS_TEXT_MAX];
+    json_t *sources = json_array();
+    for (size_t i = 0; i < import->source_count && i < NOTED_SOURCES; i++) {
+        address_format(address, &import->sources[i]);
+        json_array_append_new(sources, json_string(address));
+    }
+    return json_pack("{s:I,s:I,s:o}", "keys", (json_int_t)import->total, "run_ids",
+        (json_int_t)import->run_ids, "sources", sources);
+}
+
+static bool import_has_other_run_ids(const struct import *import, const json_t *note)
+{
+    return (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids;
+}
+
+/* Whether the source has been restarted or replaced since any unfinished import from it into this
+ * cluster, whatever its options were. */
 static bool import_has_other_source(const struct import *import)
 {
-    const struct operation_file *file = import->cli->file;
-    const json_t *note = file != NULL ? operation_file_get_note(file) : NULL;
-    return note != NULL &&
-           (uint64_t)json_integer_value(json_object_get(note, "run_ids")) != import->run_ids;
+    struct operation_entries entries;
+    char address[ADDRESS_TEXT_MAX];
+    bool found = false;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        const json_t *note = json_object_get(entries.items[i].state, "note");
+        if (!operation_about_is_of(entries.items[i].about, import->cli->model) ||
+            !import_has_other_run_ids(import, note))
+            continue;
+        for (size_t s = 0; s < import->source_count; s++) {
+            address_format(address, &import->sources[s]);
+            found |= operation_about_has(json_object_get(note, "sources"), address);
+        }
+    }
+    operation_file_free_all(&entries);
+    return found;
 }
 
 /* Fails if the source or this cluster has changed while the user was reading the plan. */
@@ -265,11 +297,6 @@ static void import_check_plan(struct import *import)
     else if (import->follow && !import->replace && import->cli->model->keys > 0)
         import_keep_failure(import, "this cluster has received keys since the plan was made, and "
                                     "--follow could overwrite them");
-    else if (import->replace && !import->room.accepted && import->cli->model->keys > 0 &&
-             import_has_other_source(import))
-        import_keep_failure(import,
-            "the source has been restarted or replaced since the last import, so this cluster may "
-            "have the only copy of newer values. Run slotctl backup, and then add --accept-loss");
 }
 
 /* Compares the source with what an interrupted run of this import has noted of it. Returns why keys
@@ -282,9 +309,8 @@ static struct error import_check_interrupted(const struct import *import)
     const json_t *note = file != NULL ? operation_file_get_note(file) : NULL;
     int64_t keys = json_integer_value(json_object_get(note, "keys"));
     if (note == NULL)
-        operation_file_note(file, json_pack("{s:I,s:I}", "keys", (json_int_t)import->total,
-                                      "run_ids", (json_int_t)import->run_ids));
-    else if (import->total < keys && import_has_other_source(import))
+        operation_file_note(file, import_make_note(import));
+    else if (import->total < keys && import_has_other_run_ids(import, note))
         error_set(&text,
             "the source was restarted or replaced after this import was interrupted, and now has "
             "%s instead of %s. This cluster may be missing keys that the source has lost",
@@ -499,6 +525,12 @@ static int import_announce(struct import *import)
             SLOT_COUNT - cli->model->served);
     if (import->follow && !import->replace && cli->model->keys > 0)
         return import_refuse_to_follow(import);
+    if (import->replace && !import->room.accepted && cli->model->keys > 0 &&
+        import_has_other_source(import))
+        return cli_fail(cli, CLI_PROBLEM,
+            "the source has been restarted or replaced since an unfinished import (see slotctl "
+            "resume), so this cluster may have the only copy of newer values. Run slotctl backup, "
+            "and then add --accept-loss");
     cli_announce(cli, "copy %sabout %s from %zu node%s%s",
         import->match == NULL ? "" : "the matching keys among ", format_keys(&count, import->total),
         import->source_count, import->source_count == 1 ? "" : "s",

@@ -62,7 +62,7 @@ bool operation_about_has(const json_t *ids, const char *id)
     json_t *one;
     json_array_foreach(ids, i, one)
     {
-        if (strcmp(json_string_value(one), id) == 0)
+        if (json_is_string(one) && strcmp(json_string_value(one), id) == 0)
             return true;
     }
     return false;

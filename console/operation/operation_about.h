@@ -36,7 +36,7 @@ json_t *operation_about_command(const char *name, const char *summary, json_t *l
 json_t *operation_about_without_password(json_t *about);
 /* Whether it has all members, with the right types. */
 bool operation_about_is_valid(const json_t *about);
-/* Whether a JSON array of strings contains this node ID. */
+/* Whether a JSON array contains this string, such as a node ID. */
 bool operation_about_has(const json_t *ids, const char *id);
 /* The "slots" of an operation or of one of its steps; empty if they are invalid. */
 struct slot_set operation_about_slots(const json_t *object);

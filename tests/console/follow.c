@@ -178,6 +178,9 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
 
     start_import(source, "--replace");
     expect_end(1, "may have the only copy of newer values");
+    cr_expect_eq(slotctl("-p %d --yes import %s --replace", cluster_first_port(target),
+                     node_address(source)),
+        1, "%s", slotctl_output);
     start_import(source, "--replace --accept-loss");
     wait_until_following();
     node_expect(source, "OK", "SELECT 2");
