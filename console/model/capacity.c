@@ -99,7 +99,13 @@ int64_t capacity_to_evict(const struct model_node *node)
     return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
-/* Any clock may be the wrong one, so the majority decides. Ours has a vote, too. */
+bool capacity_is_needed_at_once(const struct model_node *replica, const struct model_node *primary)
+{
+    return finding_has_figures(primary) && 2 * primary->figures.keys < replica->figures.keys;
+}
+
+/* Expiry times come from the primary's clock. That may be unknown, so the majority counts as well,
+ * and our own clock has a vote. */
 bool capacity_expires_early(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -107,7 +113,12 @@ bool capacity_expires_early(const struct model *model, int index)
     for (size_t i = 0; i < model->node_count; i++)
         if (model->nodes[i] != node && model->nodes[i]->figures.clock_us > 0)
             votes += model_node_clock_lead(node, model->nodes[i]) > 0 ? 1 : -1;
-    return votes > 0 && (node->figures.expires > 0 || node->figures.expiring_hashes > 0);
+    int primary = model_find_id(model, &node->primary);
+    bool leads_primary = primary != MODEL_NOBODY &&
+                         model_node_clock_lead(node, model->nodes[primary]) > 0 &&
+                         !capacity_is_needed_at_once(node, model->nodes[primary]);
+    return (votes > 0 || leads_primary) &&
+           (node->figures.expires > 0 || node->figures.expiring_hashes > 0);
 }
 
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node)
@@ -119,8 +130,8 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     size_t len = 0;
     if (capacity_expires_early(model, node))
         len = text_print(text.text, sizeof text.text,
-            "correct the clock of %s first: it is ahead, so as a primary the node would delete "
-            "data with an expiry too early%s",
+            "synchronize the clocks first: that of %s is ahead of another node's, so as a primary "
+            "it would delete data with an expiry too early%s",
             finding_node_name(model, node).text, bytes > 0 ? "; and " : "");
     if (bytes > 0)
         text_print(text.text + len, sizeof text.text - len,

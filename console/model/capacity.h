@@ -26,7 +26,11 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
-/* Whether the replica has data with an expiry, and its clock is ahead of the other nodes'. */
+/* Whether its running primary lacks most of the replica's keys. A synchronization would then lose
+ * more than a wrong clock does. */
+bool capacity_is_needed_at_once(const struct model_node *replica, const struct model_node *primary);
+/* Whether the replica has data with an expiry, and its clock is ahead of its primary's, or of most
+ * others. */
 bool capacity_expires_early(const struct model *model, int node);
 /* The advice to prevent both, with these numbers; empty if it would drop nothing as a primary. */
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node);

@@ -510,14 +510,16 @@ static bool guard_check_follow(
 }
 
 /* `node` is about to serve the keys of `other`. A clock that is behind deletes nothing, but MIGRATE
- * converts expiry times to it, so the keys would expire early once it is corrected. */
+ * converts expiry times to it, so the keys would expire early once it is corrected. And during a
+ * move, any key may get an expiry. */
 static bool guard_check_clock(
     const struct model *model, int node, int other, bool moves, struct error *error)
 {
     struct format apart;
     const struct model_figures *its = &model->nodes[other]->figures;
     int64_t ms = model_node_clock_lead(model->nodes[node], model->nodes[other]);
-    return ms == 0 || (ms < 0 && !moves) || (its->expires <= 0 && its->expiring_hashes <= 0) ||
+    bool is_harmless = !moves && (ms < 0 || (its->expires <= 0 && its->expiring_hashes <= 0));
+    return ms == 0 || is_harmless ||
            error_set(error,
                "the clocks of %s and %s differ by %s, so data with an expiry could be deleted too "
                "early. Synchronize them first",

@@ -635,10 +635,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         if (recovery.copy != RECOVERY_NO_COPY)
             recovery.strays = is_unknown ? RECOVERY_STRAYS_UNKNOWN
                                          : recovery_count_strays(model, recovery.replica);
-        /* A last copy would lose all its keys while it waits for its clock to be corrected. */
         recovery.drops_keys =
             (capacity_expires_early(model, recovery.replica) &&
-                !recovery_is_last_copy(model, recovery.replica)) ||
+                !capacity_is_needed_at_once(successor, node)) ||
             (capacity_to_evict(successor) > 0 &&
                 capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS);
     }

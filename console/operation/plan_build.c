@@ -713,7 +713,6 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
 
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
-    bool has_noted_clocks = false;
     plan_build_note_losses(plan, model);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
@@ -725,13 +724,6 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
                                         !plan_build_check_replicas(model, &move, error)))) {
             plan_free(plan);
             return false;
-        }
-        if (!has_noted_clocks && model_node_clock_lead(model->nodes[to], model->nodes[from]) != 0) {
-            has_noted_clocks = true;
-            plan_note(plan,
-                "warning: the clocks of %s and %s differ, so data that gets an expiry during the "
-                "move may be deleted too early",
-                finding_node_name(model, from).text, finding_node_name(model, to).text);
         }
         if (!move.step->resumed &&
             slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers)) {

@@ -770,11 +770,14 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     }
     model->nodes[primary]->figures.expires = 0;
     cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
+    expect_plan_refused(guard_permits(model, &move, &error), &error, "Synchronize them");
     model->nodes[primary]->figures.expires = 1;
     expect_plan_refused(guard_permits(model, &failover, &error), &error, "Synchronize them");
-    expect_plan_refused(guard_permits(model, &move, &error), &error, "Synchronize them");
     model->nodes[replica]->figures.expires = 1;
-    cr_expect_not(capacity_expires_early(model, replica), "it is the primary that is behind");
+    cr_expect(recovery_find(model, primary, replica).drops_keys);
+    model->nodes[primary]->figures.keys = 0;
+    cr_expect_not(capacity_expires_early(model, replica), "only the empty primary is behind");
+    model->nodes[primary]->figures.keys = ALL;
     model->nodes[primary]->clock_ahead = 2 * 3600000;
     cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
     expect_plan_refused(guard_permits(model, &move, &error), &error, "Synchronize them");
@@ -783,7 +786,7 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     model->nodes[primary]->figures.clock_us = 0; /* as if it had never answered */
     model->nodes[replica]->clock_ahead *= 2;
     expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error), &error,
-        "correct the clock of 7005 first");
+        "that of 7005 is ahead");
     cr_expect_eq(
         recovery_find(model, primary, MODEL_NOBODY).replica, fake_cluster_find(model, 7004));
 }
