@@ -440,6 +440,7 @@ bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *no
 struct cli_keys_owners {
     struct node_id ids[SLOT_COUNT];
     json_t *primaries; /* owned; see cli_keys_list_primaries */
+    json_t *histories; /* owned; master_replid2 by node ID. A promotion changes it. */
 };
 
 static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_owners *owners)
@@ -447,6 +448,12 @@ static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_ow
     const struct model *model = keys->cli->model;
     json_decref(owners->primaries);
     owners->primaries = cli_keys_list_primaries(model);
+    json_decref(owners->histories);
+    owners->histories = json_object();
+    for (size_t i = 0; i < model->node_count; i++)
+        if (finding_has_figures(model->nodes[i]))
+            json_object_set_new(owners->histories, model->nodes[i]->id.text,
+                json_string(model->nodes[i]->figures.replid2));
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int owner = model->slots[slot].owner;
         owners->ids[slot] =
@@ -483,6 +490,15 @@ static bool cli_keys_may_be_lost(
                (before->replica || model_node_is_lost(before) || before->shard == now->shard));
 }
 
+/* The owners show neither a reversed failover, nor one in a shard to which slots had moved. */
+static bool cli_keys_was_promoted(
+    const struct cli_keys_owners *owners, const struct model_node *node)
+{
+    const char *history = json_string_value(json_object_get(owners->histories, node->id.text));
+    return history != NULL && node->figures.second_offset > 0 &&
+           strcmp(history, node->figures.replid2) != 0;
+}
+
 /* Finds the slots whose keys may have been lost since the owners were noted. False: there are none,
  * or keys->failure is set. */
 static bool cli_keys_find_failovers(
@@ -501,7 +517,7 @@ static bool cli_keys_find_failovers(
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
         if (now == MODEL_NOBODY)
             continue;
-        if (before == MODEL_NOBODY ||
+        if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]))
             slot_set_add(slots, slot);
         else if (json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL &&
@@ -559,6 +575,7 @@ bool cli_keys_write_all(
     keys->interrupt = NULL;
     cli_interrupt_release(&interrupt);
     json_decref(owners->primaries);
+    json_decref(owners->histories);
     free(owners);
     return keys->failure[0] == '\0';
 }

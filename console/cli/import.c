@@ -429,8 +429,8 @@ static int import_copy_all(void *context)
     return cli_fail(cli, CLI_PROBLEM, "%s", loss.text);
 }
 
-/* Writes this command without --follow and --replace. Returns whether the source has a password,
- * which is left out. */
+/* Writes this command without --follow, --replace and --accept-loss. Returns whether the source has
+ * a password, which is left out. */
 static bool import_write_command(const struct import *import, struct buffer *line)
 {
     const char *name = import->name, *at = strrchr(name, '@'), *scheme = strstr(name, "://");
@@ -447,7 +447,6 @@ static bool import_write_command(const struct import *import, struct buffer *lin
     }
     if (import->databases.only >= 0)
         buffer_printf(line, " --from-database %lld", (long long)import->databases.only);
-    buffer_append_text(line, import->room.accepted ? " --accept-loss" : "");
     return secret;
 }
 
@@ -461,6 +460,7 @@ static json_t *import_about(const struct import *import)
     snprintf(
         summary, sizeof summary, "copy about %lld keys from %s", (long long)import->total, from);
     bool secret = import_write_command(import, &line);
+    buffer_append_text(&line, import->room.accepted ? " --accept-loss" : "");
     buffer_append_text(&line, import->follow ? " --follow" : "");
     buffer_terminate(&line);
     json_t *about = cli_keys_about(import->cli, "import", summary, line.data);

@@ -340,6 +340,26 @@ Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
     expect_end(1, "may still have keys that were deleted");
 }
 
+/* In the end, all slots have the same owner as at the start. */
+Test(console_follow, notices_a_failover_that_was_reversed, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    target = cluster_start(1, 1, "");
+    struct node *primary = target->nodes[0], *replica = target->nodes[1];
+    node_expect(source, "OK", "SET a 1");
+    start_import(source, "");
+    wait_until_following();
+    node_expect(primary, "1", "DEL a"); /* stands for a write that the replica has missed */
+    for (int i = 0; i < 2; i++) {
+        slotctl_wait_clean(target);
+        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(primary),
+                         node_port(i == 0 ? replica : primary)),
+            0, "%s", slotctl_output);
+    }
+    finish_import();
+    node_expect(primary, "1", "GET a");
+}
+
 Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
 {
     static const char library[] =
