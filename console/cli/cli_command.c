@@ -214,6 +214,16 @@ void cli_remember_losses(struct cli *cli)
     last_seen_update(cli->model, false);
 }
 
+int cli_check_losses(struct cli *cli, int64_t since)
+{
+    const struct model_log *log = &cli->model->log;
+    cli_remember_losses(cli);
+    for (unsigned i = 0; i < log->loss_count; i++)
+        if (log->losses[i].wall >= since)
+            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
+    return CLI_DONE;
+}
+
 static bool cli_has_no_dangerous_claim(void *context)
 {
     const struct model *model = context;

@@ -122,6 +122,9 @@ struct model *cli_model(struct cli *cli);
 /* Saves what the nodes have now, and any loss of keys that the model has noticed, for later runs of
  * slotctl. If a primary has just lost keys, it first waits a few seconds for a takeover. */
 void cli_remember_losses(struct cli *cli);
+/* The same, but fails if a shard has lost keys since this client_wall_clock(). Returns an exit
+ * code. */
+int cli_check_losses(struct cli *cli, int64_t since);
 /* The same, for a command that moves slots. A primary that returns after a failover claims its old
  * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)
  * deletes the keys it has just received. So this waits a few seconds for such claims to end. */

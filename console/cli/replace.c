@@ -147,6 +147,7 @@ static int replace_all_steps(void *context)
     struct replacement *replacement = context;
     struct cli *cli = replacement->cli;
     int code = CLI_DONE;
+    int64_t begun = client_wall_clock();
     if (replace_has_reset(replacement))
         return replace_remove(replacement);
     if (replacement->is_idle) {
@@ -168,6 +169,8 @@ static int replace_all_steps(void *context)
         struct node_id id = model->nodes[new_node]->id;
         code = wait_until_replica_is_synced(cli, &id, -1);
     }
+    if (code == CLI_DONE) /* if the primary has restarted, its files may have the only copy */
+        code = cli_check_losses(cli, begun);
     if (code == CLI_DONE)
         code = replace_take_over(replacement);
     return code == CLI_DONE ? replace_remove(replacement) : code;

@@ -319,18 +319,6 @@ static bool rolling_needs_sync(const struct rolling *rolling)
                rolling_sync_is_needed(rolling->cli->model, id));
 }
 
-/* A primary may crash while its only replica is being restarted. Further restarts could then
- * overwrite the files that still have its keys. */
-static int rolling_check_losses(struct cli *cli, int64_t since)
-{
-    const struct model_log *log = &cli->model->log;
-    cli_remember_losses(cli);
-    for (unsigned i = 0; i < log->loss_count; i++)
-        if (log->losses[i].wall >= since)
-            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
-    return CLI_DONE;
-}
-
 static int rolling_do_node(struct rolling *rolling)
 {
     struct cli *cli = rolling->cli;
@@ -358,8 +346,10 @@ static int rolling_do_node(struct rolling *rolling)
     rolling_free_words(words);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
+    /* A primary may crash while its only replica is being restarted. Further restarts could then
+     * overwrite the files that still have its keys. */
     if (code == CLI_DONE)
-        code = rolling_check_losses(cli, begun);
+        code = cli_check_losses(cli, begun);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
     rolling_sync_expect(cli->model, &node->id, false);
