@@ -663,7 +663,10 @@ static bool guard_check_take_over(
         return error_set(error, "%s, so a takeover would lose the keys of %s, which is running",
             recovery_describe_copy(model, primary, &recovery).text,
             finding_node_name(model, primary).text);
-    if (recovery.copy < request->copy)
+    /* A copy counts as outdated after a while, but it lacks nothing that an empty primary has. */
+    bool is_only_copy =
+        recovery_is_last_copy(model, request->node) && model->nodes[primary]->figures.keys == 0;
+    if (recovery.copy < request->copy && (!is_only_copy || recovery.copy == RECOVERY_NO_COPY))
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,
                          "%s. slotctl fix slots-not-served shows how to accept the loss of these "

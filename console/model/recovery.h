@@ -69,6 +69,7 @@ struct recovery {
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */
     bool takes_over;
+    bool is_refilled; /* the primary has restarted empty, so all its keys are new to `replica` */
     /* No node can have keys that would be lost if the replica took over now. */
     bool is_harmless;
     /* The replica lacks more than the last writes, which another node may have. So even a takeover

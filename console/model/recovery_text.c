@@ -158,7 +158,10 @@ struct finding_text recovery_describe_loss(
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
     char loss[120];
-    text_print(loss, sizeof loss, losses[recovery->copy], name.text);
+    text_print(loss, sizeof loss,
+        recovery->is_refilled ? "all keys that %s has received since its restart are lost"
+                              : losses[recovery->copy],
+        name.text);
     text_print(text.text, sizeof text.text, "%s; %s%s%s", copy.text,
         recovery->strays > 0 ? "apart from keys of other shards, " : "",
         !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0

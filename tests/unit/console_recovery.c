@@ -791,6 +791,31 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
         recovery_find(model, primary, MODEL_NOBODY).replica, fake_cluster_find(model, 7004));
 }
 
+/* The takeover may be confirmed a while after it was advised. */
+Test(console_recovery, a_last_copy_takes_over_late_only_if_its_primary_is_still_empty)
+{
+    static const char restarted[] =
+        "master_replid:new\r\nuptime_in_seconds:15\r\nrdb_last_load_keys_loaded:0\r\n";
+    struct guard_request request = { GUARD_TAKE_OVER, fake_cluster_find(model, 7005),
+        fake_cluster_find(model, 7001), .copy = RECOVERY_FULL_COPY };
+    struct plan plan;
+    struct error error;
+    set_replica(307, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\nmaster_replid:new\r\n");
+    fake_cluster_say(model, 7001, restarted);
+    fake_cluster_update(model);
+    cr_expect(guard_permits(model, &request, &error), "%s", error.text);
+
+    fake_cluster_say(model, 7001, scratch_printf("%sdb0:keys=900,expires=0\r\n", restarted));
+    fake_cluster_update(model);
+    cr_assert(plan_failover(model, request.node, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s",
+        error.text);
+    expect_plan_refused(
+        plan_failover_check_consent(model, &plan, &error), &error, "since its restart are lost");
+    plan_free(&plan);
+}
+
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
 {
     for (int r = 0; r < 2; r++)
