@@ -675,9 +675,9 @@ const struct cli_command backup_command = {
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
         "If slots move during the backup, slotctl starts over, up to three times. If some slots "
-        "have no owner, the others are saved, and the exit code is 1. An existing backup is "
-        "never overwritten. A directory without backup.json holds an incomplete backup; run the "
-        "same command again to replace it. Its complete files are then kept in a subdirectory. Use "
+        "have no owner, the others are saved, and the exit code is 1. An existing backup is never "
+        "overwritten. A directory without backup.json holds an incomplete backup; run the same "
+        "command again to replace it. Its complete files are then kept in a subdirectory. Use "
         "slotctl restore DIR to load the keys into a cluster of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },

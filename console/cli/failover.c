@@ -44,17 +44,15 @@ const struct cli_command failover_command = {
     .usage = "NODE [--force|--takeover] [--accept-loss]",
     .summary = "make a replica the primary of its shard",
     .description =
-        "NODE is the replica to promote, or a primary, in which case its most "
-        "up-to-date replica is promoted; with --force or --takeover, that primary must be down. "
-        "Without options, the replica first receives "
-        "all writes from the primary, so nothing is lost. (A replica that lacks the "
-        "JSON documents is refused; with another implementation of JSON, they may "
+        "NODE is the replica to promote, or a primary, in which case its most up-to-date replica "
+        "is promoted; with --force or --takeover, that primary must be down. Without options, the "
+        "replica first receives all writes from the primary, so nothing is lost. (A replica that "
+        "lacks the JSON documents is refused; with another implementation of JSON, they may "
         "differ. A Valkey replica is refused if it would delete keys in the slots of other "
-        "shards.) Use --force if the primary is down and no replica has taken over "
-        "automatically: writes that had not reached the replica are lost. If the replica is "
-        "outdated, you also need --accept-loss. --takeover is "
-        "the last resort when most primaries are down: there is no vote, so two nodes "
-        "may claim the same slots for a while.",
+        "shards.) Use --force if the primary is down and no replica has taken over automatically: "
+        "writes that had not reached the replica are lost. If the replica is outdated, you also "
+        "need --accept-loss. --takeover is the last resort when most primaries are down: there is "
+        "no vote, so two nodes may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },

@@ -134,8 +134,7 @@ static void findings_find_last_copy(
             finding_advise(finding,
                 "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
                 "add them to the primary afterwards: %s restore FILE --missing. Existing keys keep "
-                "the "
-                "primary's values, which may be older; --replace restores the replica's values "
+                "the primary's values, which may be older; --replace restores the replica's values "
                 "instead, but undoes changes since the primary started",
                 recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text);
