@@ -197,7 +197,7 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
 }
 
 /* Whether the process that was the shard's primary still answers. */
-static bool backup_is_running(const struct backup_shard *shard, const struct model *model)
+static bool backup_primary_is_running(const struct backup_shard *shard, const struct model *model)
 {
     int index = model_find_id(model, &shard->primary);
     return index != MODEL_NOBODY && model_node_responds(model->nodes[index]) &&
@@ -206,23 +206,24 @@ static bool backup_is_running(const struct backup_shard *shard, const struct mod
 
 static bool backup_has_same_primary(const struct backup_shard *shard, const struct model *model)
 {
-    return backup_is_running(shard, model) &&
+    return backup_primary_is_running(shard, model) &&
            model->nodes[model_find_id(model, &shard->primary)]->slot_count > 0;
 }
 
 /* Whether the file was made before its primary failed, restarted or was replaced. Another attempt
  * could only have fewer keys. */
-static bool backup_has_outlived(const struct backup_shard *shard, const struct model *model)
+static bool backup_predates_primary_change(
+    const struct backup_shard *shard, const struct model *model)
 {
     return 2 * shard->keys >= shard->expected && !backup_has_same_primary(shard, model);
 }
 
-static bool backup_has_outlived_primary_of(
+static bool backup_predates_change_of_its_primary(
     const struct backup *backup, const struct model *model, const struct model_node *replica)
 {
     for (size_t i = 0; i < backup->count; i++)
         if (node_id_equal(&backup->shards[i].primary, &replica->primary))
-            return backup_has_outlived(&backup->shards[i], model);
+            return backup_predates_primary_change(&backup->shards[i], model);
     return false;
 }
 
@@ -230,7 +231,7 @@ static bool backup_has_outlived_primary_of(
 static bool backup_look_at_replicas(struct backup *backup, const struct model *model)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (backup_has_outlived_primary_of(backup, model, model->nodes[i]))
+        if (backup_predates_change_of_its_primary(backup, model, model->nodes[i]))
             continue;
         if (recovery_is_last_copy(model, i))
             return error_set(&backup->error,
@@ -456,7 +457,8 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     if (owner == MODEL_NOBODY ||
         memcmp(&model->nodes[owner]->slots, &shard->slots, sizeof shard->slots) != 0)
         return false;
-    if (backup_is_running(shard, model) && backup_count_migrations(shard) != shard->migrations)
+    if (backup_primary_is_running(shard, model) &&
+        backup_count_migrations(shard) != shard->migrations)
         return false;
     bool is_primary = node_id_equal(&model->nodes[owner]->id, &shard->primary);
     if (backup_has_same_primary(shard, model))
@@ -464,7 +466,7 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     bool was_promoted =
         json_is_null(json_object_get(shard->backup->offsets, model->nodes[owner]->id.text)) &&
         strcmp(model->nodes[owner]->figures.replid2, shard->replid) == 0;
-    return backup_has_outlived(shard, model) && (is_primary || was_promoted);
+    return backup_predates_primary_change(shard, model) && (is_primary || was_promoted);
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)
@@ -549,8 +551,8 @@ static bool backup_write(struct backup *backup)
     return ok;
 }
 
-/* Removes the files of an attempt that has failed, unless a primary may have lost their keys. Those
- * may have moved there from any shard. */
+/* Removes the files of an attempt that has failed, unless a primary has changed. In that case all
+ * files are kept, because keys of any shard may have moved to that primary. */
 static void backup_end_attempt(struct backup *backup)
 {
     bool has_files = false, is_intact = true;

@@ -75,7 +75,7 @@ static void backup_folder_remove_files(const struct backup_folder *folder)
 }
 
 /* Removes the marker file. Without it, nobody deletes the other files. */
-static void backup_folder_leave(struct backup_folder *folder)
+static void backup_folder_remove_marker(struct backup_folder *folder)
 {
     unlinkat(folder->fd, BACKUP_UNFINISHED, 0);
     close(folder->mark);
@@ -103,7 +103,7 @@ bool backup_folder_begin(struct backup_folder *folder, const char *path, struct 
         return error_set(error, "another slotctl is writing a backup to %s", path);
     }
     if (faccessat(folder->fd, BACKUP_DESCRIPTION, F_OK, 0) == 0) {
-        backup_folder_leave(folder);
+        backup_folder_remove_marker(folder);
         return error_set(error, "another slotctl has just written a backup to %s", path);
     }
     return true;
@@ -183,7 +183,7 @@ bool backup_folder_set_aside(struct backup_folder *folder)
         close(aside);
     }
     if (!ok && folder->mark >= 0)
-        backup_folder_leave(folder);
+        backup_folder_remove_marker(folder);
     return aside >= 0 || !ok;
 }
 
@@ -191,7 +191,7 @@ void backup_folder_close(struct backup_folder *folder)
 {
     if (folder->mark >= 0) {
         backup_folder_remove_files(folder);
-        backup_folder_leave(folder);
+        backup_folder_remove_marker(folder);
     }
     if (folder->made)
         rmdir(folder->path); /* only succeeds if it is empty */

@@ -490,7 +490,7 @@ static bool cli_keys_may_be_lost(
                (before->replica || model_node_is_lost(before) || before->shard == now->shard));
 }
 
-/* The owners show neither a reversed failover, nor one in a shard to which slots had moved. */
+/* Comparing slot owners misses a failover that was reversed, or that followed a slot move. */
 static bool cli_keys_was_promoted(
     const struct cli_keys_owners *owners, const struct model_node *node)
 {

@@ -260,7 +260,7 @@ static bool import_has_other_run_ids(const struct import *import, const json_t *
 
 /* Whether the source has been restarted or replaced since any unfinished import from it into this
  * cluster, whatever its options were. */
-static bool import_has_other_source(const struct import *import)
+static bool import_source_was_restarted(const struct import *import)
 {
     struct operation_entries entries;
     char address[ADDRESS_TEXT_MAX];
@@ -526,7 +526,7 @@ static int import_announce(struct import *import)
     if (import->follow && !import->replace && cli->model->keys > 0)
         return import_refuse_to_follow(import);
     if (import->replace && !import->room.accepted && cli->model->keys > 0 &&
-        import_has_other_source(import))
+        import_source_was_restarted(import))
         return cli_fail(cli, CLI_PROBLEM,
             "the source has been restarted or replaced since an unfinished import (see slotctl "
             "resume), so this cluster may have the only copy of newer values. Run slotctl backup, "

@@ -99,7 +99,7 @@ int64_t capacity_to_evict(const struct model_node *node)
     return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
-bool capacity_is_needed_at_once(const struct model_node *replica, const struct model_node *primary)
+bool capacity_primary_lacks_most(const struct model_node *replica, const struct model_node *primary)
 {
     return finding_has_figures(primary) && 2 * primary->figures.keys < replica->figures.keys;
 }
@@ -116,7 +116,7 @@ bool capacity_expires_early(const struct model *model, int index)
     int primary = model_find_id(model, &node->primary);
     bool leads_primary = primary != MODEL_NOBODY &&
                          model_node_clock_lead(node, model->nodes[primary]) > 0 &&
-                         !capacity_is_needed_at_once(node, model->nodes[primary]);
+                         !capacity_primary_lacks_most(node, model->nodes[primary]);
     return (votes > 0 || leads_primary) &&
            (node->figures.expires > 0 || node->figures.expiring_hashes > 0);
 }

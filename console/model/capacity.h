@@ -28,7 +28,8 @@ enum capacity_room capacity_find_room_as_primary(
 int64_t capacity_to_evict(const struct model_node *node);
 /* Whether its running primary lacks most of the replica's keys. A synchronization would then lose
  * more than a wrong clock does. */
-bool capacity_is_needed_at_once(const struct model_node *replica, const struct model_node *primary);
+bool capacity_primary_lacks_most(
+    const struct model_node *replica, const struct model_node *primary);
 /* Whether the replica has data with an expiry, and its clock is ahead of its primary's, or of most
  * others. */
 bool capacity_expires_early(const struct model *model, int node);

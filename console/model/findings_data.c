@@ -119,8 +119,7 @@ static void findings_find_last_copy(
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
-        bool is_refilled =
-            primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i]);
+        bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {
             finding_advise(finding,

@@ -60,8 +60,7 @@ struct model_history {
 float model_history_at(const struct model_history *history, unsigned ago);
 void model_history_add(struct model_history *history, double sample);
 
-/* Operations take a larger difference between two clocks into account. A smaller one may be due to
- * slow answers. */
+/* The clock skew that operations tolerate. Slow replies can look like a smaller one. */
 enum { MODEL_CLOCKS_APART_MS = 10000 };
 
 /* The implementations of JSON. They share the format of documents, but the same command can have

@@ -287,6 +287,11 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
            (its->keys == 0 || recovery_started_empty(primary));
 }
 
+bool recovery_is_refilled(const struct model_node *primary, const struct model_node *replica)
+{
+    return primary->figures.keys > 0 && recovery_came_back_empty(primary, replica);
+}
+
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
@@ -637,7 +642,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
                                          : recovery_count_strays(model, recovery.replica);
         recovery.drops_keys =
             (capacity_expires_early(model, recovery.replica) &&
-                !capacity_is_needed_at_once(successor, node)) ||
+                !capacity_primary_lacks_most(successor, node)) ||
             (capacity_to_evict(successor) > 0 &&
                 capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS);
     }
@@ -670,9 +675,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         !recovery.drops_keys && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         recovery.disk == RECOVERY_DISK_EMPTY;
-    recovery.is_refilled = recovery.replica != MODEL_NOBODY && node->figures.keys > 0 &&
-                           recovery_is_last_copy(model, recovery.replica) &&
-                           recovery_came_back_empty(node, model->nodes[recovery.replica]);
+    recovery.is_refilled = recovery.replica != MODEL_NOBODY &&
+                           recovery_is_refilled(node, model->nodes[recovery.replica]) &&
+                           recovery_is_last_copy(model, recovery.replica);
     recovery.needs_consent =
         recovery.is_refilled ||
         (recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&

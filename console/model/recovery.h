@@ -69,7 +69,7 @@ struct recovery {
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */
     bool takes_over;
-    bool is_refilled; /* the primary has restarted empty, so all its keys are new to `replica` */
+    bool is_refilled; /* `replica` is the last copy, and recovery_is_refilled() holds */
     /* No node can have keys that would be lost if the replica took over now. */
     bool is_harmless;
     /* The replica lacks more than the last writes, which another node may have. So even a takeover
@@ -142,6 +142,8 @@ bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection.
  * All keys that it has are then newer than those of the replica. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);
+/* The same, and clients have written new keys to the primary since. */
+bool recovery_is_refilled(const struct model_node *primary, const struct model_node *replica);
 /* For a last copy: false if its primary may also have been started just before they last
  * synchronized, and has been running since. */
 bool recovery_is_restart_certain(
