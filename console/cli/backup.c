@@ -480,8 +480,8 @@ static bool backup_slots_are_as_before(struct backup *backup)
     for (size_t i = 0; i < backup->count; i++)
         same = same && backup_shard_is_as_before(&backup->shards[i], model);
     return same || error_set(&backup->error,
-                       "slots were moved, or a primary was replaced or restarted during the "
-                       "backup: it was aborted, because keys could be missing");
+                       "the backup was aborted because keys could be missing: slots were moved "
+                       "while it ran, or a primary was replaced or restarted");
 }
 
 /* --- the whole backup --- */
@@ -629,8 +629,8 @@ static int backup_do(struct backup *backup, const char *path)
             "or was forgotten may have their keys; see slotctl check%s",
             path, format_slots(&backup->missing).text, kept);
     if (ok && backup->has_set_aside)
-        return cli_fail(
-            backup->cli, CLI_PROBLEM, "the backup in %s is from a later attempt%s", path, kept);
+        return cli_fail(backup->cli, CLI_PROBLEM,
+            "the backup in %s is complete, but an earlier attempt had failed%s", path, kept);
     if (ok)
         return CLI_DONE;
     return cli_fail(backup->cli, CLI_PROBLEM, "%s\nthere is no backup in %s%s",

@@ -25,7 +25,7 @@ struct cli_room {
 
 #define CLI_ROOM_OPTION                                                                            \
     {                                                                                              \
-        "--accept-loss", NULL, "write all keys even if that evicts keys or risks another loss"     \
+        "--accept-loss", NULL, "proceed despite evictions, clock skew or another risk of loss"     \
     }
 #define CLI_ROOM_FIELD                                                                             \
     {                                                                                              \

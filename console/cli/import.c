@@ -528,9 +528,9 @@ static int import_announce(struct import *import)
     if (import->replace && !import->room.accepted && cli->model->keys > 0 &&
         import_source_was_restarted(import))
         return cli_fail(cli, CLI_PROBLEM,
-            "the source has been restarted or replaced since an unfinished import (see slotctl "
-            "resume), so this cluster may have the only copy of newer values. Run slotctl backup, "
-            "and then add --accept-loss");
+            "an earlier import is unfinished (see slotctl resume), and its source has since been "
+            "restarted or replaced, so this cluster may have the only copy of newer values. Run "
+            "slotctl backup, and then repeat this command with --accept-loss");
     cli_announce(cli, "copy %sabout %s from %zu node%s%s",
         import->match == NULL ? "" : "the matching keys among ", format_keys(&count, import->total),
         import->source_count, import->source_count == 1 ? "" : "s",

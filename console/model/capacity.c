@@ -130,8 +130,8 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     size_t len = 0;
     if (capacity_expires_early(model, node))
         len = text_print(text.text, sizeof text.text,
-            "synchronize the clocks first: that of %s is ahead of another node's, so as a primary "
-            "it would delete data with an expiry too early%s",
+            "synchronize the clocks first: the clock of %s is ahead, so as a primary the node "
+            "would expire keys too early%s",
             finding_node_name(model, node).text, bytes > 0 ? "; and " : "");
     if (bytes > 0)
         text_print(text.text + len, sizeof text.text - len,

@@ -131,10 +131,10 @@ static void findings_find_last_copy(
         /* It is too late to save the primary: redis-cli --rdb would wait for the same sync. */
         if (model->nodes[i]->syncs && primary->figures.keys > 0) {
             finding_advise(finding,
-                "its full sync has begun, so at once %s. Unless clients have deleted these keys, "
-                "add them to the primary afterwards: %s restore FILE --missing. Existing keys keep "
-                "the primary's values, which may be older; --replace restores the replica's values "
-                "instead, but undoes changes since the primary started",
+                "its full sync has already begun. Immediately %s. Unless clients have deleted "
+                "these keys, add them to the primary afterwards: %s restore FILE --missing. "
+                "Existing keys keep the primary's values, which may be older; --replace restores "
+                "the replica's values instead, but undoes changes since the primary started",
                 recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text);
             continue;

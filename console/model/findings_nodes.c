@@ -336,8 +336,7 @@ static void findings_find_busy(
                 "the script ends, this replica may lose its keys in a full sync, or be elected "
                 "with stale data. So first block its connections to the other nodes. Then run %s "
                 "exec %s, run SAVE on it, and copy its RDB file. Run slotctl check again before "
-                "you unblock "
-                "it",
+                "you unblock it",
                 finding_command(model, node).text, kill);
     }
 }

@@ -200,8 +200,8 @@ static void findings_find_no_link(
         struct format its;
         if (recovery_may_have_more(model, i) && node->syncs) {
             finding_advise(finding,
-                "at once %s: it may have writes that its primary lacks, and the sync will delete "
-                "them (its primary has %s)",
+                "immediately %s: it may have writes that its primary lacks, and the sync will "
+                "delete them (its primary has %s)",
                 recovery_backup_describe_memory(model, i).text,
                 format_keys(&its, model->nodes[primary]->figures.keys));
             if (node->figures.keys > 10 * model->nodes[primary]->figures.keys)
@@ -367,8 +367,7 @@ static void findings_find_surplus(
             finding_advise(finding,
                 "%s: these writes are gone if the replica has done a full sync since the failover. "
                 "If it still has them, fail over to the replica, and then replace its former "
-                "primary. If nobody needs them, run CONFIG RESETSTAT on the "
-                "primary",
+                "primary. If nobody needs them, run CONFIG RESETSTAT on the primary",
                 recovery_backup_describe_memory(model, i).text);
     }
 }

@@ -138,8 +138,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     if (!model->nodes[node]->replica && mode != PLAN_FAILOVER_PLAIN &&
         !model_node_is_lost(model->nodes[node]))
         return error_set(error,
-            "%s is already a primary, and is running. To replace it without its consent, name the "
-            "replica that is to take over",
+            "%s is already a primary, and is running. To force a failover anyway, name the replica "
+            "that should take over",
             model_node_name(model, node, name, sizeof name));
     if (!model->nodes[node]->replica) {
         replica = mode == PLAN_FAILOVER_PLAIN ? model_best_replica(model, model->nodes[node])
@@ -262,8 +262,8 @@ bool plan_failover_check_consent(
                : recovery_risks_sync(model, replica)
                    ? "see slotctl check first, because waiting may lose the replica's keys instead"
                : recovery_has_orphaned_keys(model, replica)
-                   ? "a synchronization will replace the replica's keys, so if the primary may "
-                     "have lost any, first run SAVE on the replica and copy its RDB file"
+                   ? "a full sync will replace the replica's keys. If the primary may have lost "
+                     "data, first run SAVE on the replica and copy its RDB file"
                    : "it is safer to let the replica synchronize first");
 }
 

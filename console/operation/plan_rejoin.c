@@ -327,9 +327,7 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
             "replica %s doesn't answer, and may have newer keys than %s. Back up its files, and "
             "stop %s so that the replica can't sync from it. Then bring the replica back, and "
             "follow the advice of slotctl check. If it is gone, or has lost its nodes.conf too, "
-            "copy what is left of "
-            "its files, and repeat this "
-            "command with --accept-loss",
+            "copy what is left of its files, and repeat this command with --accept-loss",
             finding_node_name(model, recovery.lost_replica).text, name.text, name.text);
     if (!plan_rejoin_check_election(rejoin, &recovery))
         return false;

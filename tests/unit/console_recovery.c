@@ -696,10 +696,10 @@ Test(console_recovery, a_restarted_replica_can_be_the_last_copy)
         const char *advice;                             /* NULL: it isn't the last copy */
     } cases[] = {
         { 4, 0, -1, 0, 0, "let 7005 take over" },
-        { 90, 300, 50, 50, 0, "at once run SAVE on 7005" }, /* it has an older file */
-        { 4, 100, 200, 200, 0, NULL },                      /* it has a newer file */
-        { 90, 300, 50, 1, 0, NULL },                        /* it took over when 7005 crashed */
-        { 4, 300, 50, 1, 99, NULL },                        /* it took over when 7005 hung */
+        { 90, 300, 50, 50, 0, "Immediately run SAVE on 7005" }, /* it has an older file */
+        { 4, 100, 200, 200, 0, NULL },                          /* it has a newer file */
+        { 90, 300, 50, 1, 0, NULL },                            /* it took over when 7005 crashed */
+        { 4, 300, 50, 1, 99, NULL },                            /* it took over when 7005 hung */
     };
     fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_status:up\r\nmaster_replid:new\r\n");
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -733,7 +733,7 @@ Test(console_recovery, a_syncing_replica_with_more_keys_is_saved_at_once)
 {
     set_replica(307, "master_replid:old\r\nuptime_in_seconds:3\r\nmaster_sync_in_progress:1");
     fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:90\r\n");
-    expect_advice("replica-not-connected", "at once run SAVE on 7005");
+    expect_advice("replica-not-connected", "immediately run SAVE on 7005");
     cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
     fake_cluster_say(model, 7001, "master_replid:new\r\ndb0:keys=306,expires=0\r\n");
     fake_cluster_update(model);
@@ -744,7 +744,7 @@ Test(console_recovery, a_syncing_replica_with_more_keys_is_saved_at_once)
         307, "master_replid:old\r\nmaster_link_down_since_seconds:20\r\nmaster_sync_in_progress:1");
     fake_cluster_say(
         model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\ndb0:keys=400,expires=0\r\n");
-    expect_advice("replica-not-connected", "at once run SAVE on 7005");
+    expect_advice("replica-not-connected", "immediately run SAVE on 7005");
 }
 
 /* The command may be one that was advised before the node was elected. */
@@ -786,7 +786,7 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     model->nodes[primary]->figures.clock_us = 0; /* as if it had never answered */
     model->nodes[replica]->clock_ahead *= 2;
     expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error), &error,
-        "that of 7005 is ahead");
+        "the clock of 7005 is ahead");
     cr_expect_eq(
         recovery_find(model, primary, MODEL_NOBODY).replica, fake_cluster_find(model, 7004));
 }
