@@ -10,6 +10,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/capacity.h"
+#include "console/model/clocks.h"
 #include "console/model/format.h"
 #include <stdlib.h>
 
@@ -60,8 +61,7 @@ static int cli_room_check_clocks(const struct cli_room *room)
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         const struct model_node *node = cli->model->nodes[i];
         int64_t ms = node->clock_ahead - room->source_ahead;
-        if (node->slot_count == 0 || node->figures.clock_us <= 0 ||
-            llabs(ms) <= MODEL_CLOCKS_APART_MS)
+        if (node->slot_count == 0 || node->figures.clock_us <= 0 || llabs(ms) <= CLOCKS_APART_MS)
             continue;
         cli_announce(cli,
             "warning: the clock of %s is %s %s that of %s, so keys may expire at the wrong time",

@@ -12,6 +12,7 @@
 #include "console/client/reply.h"
 #include "console/client/resolve.h"
 #include "console/client/uri.h"
+#include "console/model/clocks.h"
 #include "console/model/format.h"
 #include "console/model/view.h"
 #include <stdio.h>
@@ -405,8 +406,7 @@ static void import_compare_clock(struct import *import)
     }
     freeReplyObject(reply);
     int64_t ms = clock - client_wall_clock();
-    if (clock > 0 && llabs(ms) > MODEL_CLOCKS_APART_MS &&
-        llabs(ms) > llabs(import->room.source_ahead))
+    if (clock > 0 && llabs(ms) > CLOCKS_APART_MS && llabs(ms) > llabs(import->room.source_ahead))
         import->room.source_ahead = ms;
 }
 

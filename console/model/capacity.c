@@ -1,6 +1,7 @@
 #include "console/model/capacity.h"
 
 #include "common/text.h"
+#include "console/model/clocks.h"
 #include "console/model/format.h"
 #include <math.h>
 #include <string.h>
@@ -99,28 +100,6 @@ int64_t capacity_to_evict(const struct model_node *node)
     return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
-bool capacity_primary_lacks_most(const struct model_node *replica, const struct model_node *primary)
-{
-    return finding_has_figures(primary) && 2 * primary->figures.keys < replica->figures.keys;
-}
-
-/* Expiry times come from the primary's clock. That may be unknown, so the majority counts as well,
- * and our own clock has a vote. */
-bool capacity_expires_early(const struct model *model, int index)
-{
-    const struct model_node *node = model->nodes[index];
-    int votes = node->clock_ahead > MODEL_CLOCKS_APART_MS ? 1 : -1;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i] != node && model->nodes[i]->figures.clock_us > 0)
-            votes += model_node_clock_lead(node, model->nodes[i]) > 0 ? 1 : -1;
-    int primary = model_find_id(model, &node->primary);
-    bool leads_primary = primary != MODEL_NOBODY &&
-                         model_node_clock_lead(node, model->nodes[primary]) > 0 &&
-                         !capacity_primary_lacks_most(node, model->nodes[primary]);
-    return (votes > 0 || leads_primary) &&
-           (node->figures.expires > 0 || node->figures.expiring_hashes > 0);
-}
-
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node)
 {
     const struct model_node *own = model->nodes[node];
@@ -128,7 +107,7 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     struct finding_text text = { "" };
     struct format limit, part, whole;
     size_t len = 0;
-    if (capacity_expires_early(model, node))
+    if (clocks_expire_early(model, node))
         len = text_print(text.text, sizeof text.text,
             "synchronize the clocks first: the clock of %s is ahead, so as a primary the node "
             "would expire keys too early%s",

@@ -1,5 +1,5 @@
-/* Whether a node can hold the keys of another: it needs their databases, room below its maxmemory,
- * and a correct clock. Whatever moves keys, assigns a replica or promotes one asks this. */
+/* Whether a node can hold the keys of another: it needs their databases, and room below its
+ * maxmemory. Whatever moves keys, assigns a replica or promotes one asks this. */
 #ifndef CONSOLE_MODEL_CAPACITY_H
 #define CONSOLE_MODEL_CAPACITY_H
 
@@ -26,14 +26,7 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
-/* Whether its running primary lacks most of the replica's keys. A synchronization would then lose
- * more than a wrong clock does. */
-bool capacity_primary_lacks_most(
-    const struct model_node *replica, const struct model_node *primary);
-/* Whether the replica has data with an expiry, and its clock is ahead of its primary's, or of most
- * others. */
-bool capacity_expires_early(const struct model *model, int node);
-/* The advice to prevent both, with these numbers; empty if it would drop nothing as a primary. */
+/* The advice to prevent that, and early expiry (clocks.h); empty if it would drop no keys. */
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node);
 /* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
  * writes such keys to another database, and slotd stops replicating. */

@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/model/capacity.h"
+#include "console/model/clocks.h"
 #include "console/model/format.h"
 #include "console/model/majority.h"
 #include "console/model/open_slots.h"
@@ -509,24 +510,6 @@ static bool guard_check_follow(
            guard_check_overwrite(model, request, error);
 }
 
-/* `node` is about to serve the keys of `other`. A clock that is behind deletes nothing, but MIGRATE
- * converts expiry times to it, so the keys would expire early once it is corrected. And during a
- * move, any key may get an expiry. */
-static bool guard_check_clock(
-    const struct model *model, int node, int other, bool moves, struct error *error)
-{
-    struct format apart;
-    const struct model_figures *its = &model->nodes[other]->figures;
-    int64_t ms = model_node_clock_lead(model->nodes[node], model->nodes[other]);
-    bool is_harmless = !moves && (ms < 0 || (its->expires <= 0 && its->expiring_hashes <= 0));
-    return ms == 0 || is_harmless ||
-           error_set(error,
-               "the clocks of %s and %s differ by %s, so data with an expiry could be deleted too "
-               "early. Synchronize them first",
-               finding_node_name(model, node).text, finding_node_name(model, other).text,
-               format_duration(&apart, ms > 0 ? ms : -ms));
-}
-
 /* --- failovers --- */
 
 /* While the primary is running, its documents can still be saved. */
@@ -572,7 +555,7 @@ static bool guard_check_hand_over(
                 : "wait until it reconnects; slotctl check may show the cause");
     if (!guard_check_followers(model, primary, error) ||
         !guard_check_json(model, replica, primary, error) ||
-        !guard_check_clock(model, replica, primary, false, error) ||
+        !clocks_check_successor(model, replica, primary, error) ||
         !guard_check_inherits_moves(model, replica, primary, error) ||
         !guard_check_strays(model, replica, primary, error))
         return false;
@@ -714,7 +697,7 @@ bool guard_permits(
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&
                guard_check_last_copy(model, node, error) &&
-               guard_check_clock(model, node, peer, true, error);
+               clocks_check_move(model, node, peer, error);
     if (request->action == GUARD_RETIRE)
         return guard_check_retire(model, node, error);
     if (model_node_is_lost(model->nodes[node]))

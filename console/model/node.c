@@ -86,13 +86,6 @@ bool model_node_is_slotd(const struct model_node *node)
     return strncmp(node->figures.version, "slotd ", 6) == 0;
 }
 
-int64_t model_node_clock_lead(const struct model_node *node, const struct model_node *other)
-{
-    int64_t ms = node->clock_ahead - other->clock_ahead;
-    bool are_known = node->figures.clock_us > 0 && other->figures.clock_us > 0;
-    return are_known && llabs(ms) > MODEL_CLOCKS_APART_MS ? ms : 0;
-}
-
 /* Redis and Valkey also count the connections of the cluster bus. */
 int64_t model_node_count_connections(const struct model_node *node)
 {

@@ -60,9 +60,6 @@ struct model_history {
 float model_history_at(const struct model_history *history, unsigned ago);
 void model_history_add(struct model_history *history, double sample);
 
-/* The clock skew that operations tolerate. Slow replies can look like a smaller one. */
-enum { MODEL_CLOCKS_APART_MS = 10000 };
-
 /* The implementations of JSON. They share the format of documents, but the same command can have
  * different effects. */
 enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };
@@ -350,9 +347,6 @@ enum model_saving model_node_saving(const struct model_node *node);
 int64_t model_node_count_connections(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
-/* By how many ms the node's clock is ahead of that of `other`; negative if it is behind. Returns 0
- * up to MODEL_CLOCKS_APART_MS, or if either clock is unknown. */
-int64_t model_node_clock_lead(const struct model_node *node, const struct model_node *other);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);

@@ -1,6 +1,7 @@
 #include "console/model/recovery.h"
 
 #include "console/model/capacity.h"
+#include "console/model/clocks.h"
 #include "console/model/replica_json.h"
 #include "console/model/shards.h"
 #include "console/model/takeover.h"
@@ -501,8 +502,7 @@ static int recovery_best_replica(
     for (unsigned r = 0; r < count && best != MODEL_NOBODY; r++)
         if (!model_node_is_lost(model->nodes[replicas[r]]) &&
             (recovery_has_more(model, primary, replicas[r], best) ||
-                (capacity_expires_early(model, best) &&
-                    !capacity_expires_early(model, replicas[r]) &&
+                (clocks_expire_early(model, best) && !clocks_expire_early(model, replicas[r]) &&
                     !recovery_has_more(model, primary, best, replicas[r]))))
             best = replicas[r];
     return best;
@@ -641,8 +641,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             recovery.strays = is_unknown ? RECOVERY_STRAYS_UNKNOWN
                                          : recovery_count_strays(model, recovery.replica);
         recovery.drops_keys =
-            (capacity_expires_early(model, recovery.replica) &&
-                !capacity_primary_lacks_most(successor, node)) ||
+            (clocks_expire_early(model, recovery.replica) &&
+                !clocks_sync_loses_more(successor, node)) ||
             (capacity_to_evict(successor) > 0 &&
                 capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS);
     }

@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/model/capacity.h"
+#include "console/model/clocks.h"
 #include "console/model/format.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/replica_json.h"
@@ -166,9 +167,8 @@ struct finding_text recovery_describe_loss(
         recovery->strays > 0 ? "apart from keys of other shards, " : "",
         !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
             ? "apart from evictions, "
-        : capacity_expires_early(model, recovery->replica)
-            ? "apart from keys that expire too early, "
-            : "",
+        : clocks_expire_early(model, recovery->replica) ? "apart from keys that expire too early, "
+                                                        : "",
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
     enum replica_json json = replica_json_of(model, model->nodes[recovery->replica]);

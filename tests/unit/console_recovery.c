@@ -3,7 +3,7 @@
 #include "console/model/recovery.h"
 
 #include "console/model/build.h"
-#include "console/model/capacity.h"
+#include "console/model/clocks.h"
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/operation_about.h"
@@ -776,7 +776,7 @@ Test(console_recovery, no_node_gets_data_that_its_clock_would_delete)
     model->nodes[replica]->figures.expires = 1;
     cr_expect(recovery_find(model, primary, replica).drops_keys);
     model->nodes[primary]->figures.keys = 0;
-    cr_expect_not(capacity_expires_early(model, replica), "only the empty primary is behind");
+    cr_expect_not(clocks_expire_early(model, replica), "only the empty primary is behind");
     model->nodes[primary]->figures.keys = ALL;
     model->nodes[primary]->clock_ahead = 2 * 3600000;
     cr_expect(guard_permits(model, &failover, &error), "%s", error.text);
