@@ -73,9 +73,12 @@ int add_nodes(struct cli *cli, const struct address *addresses, size_t count, co
 static int add_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct address *addresses = memory_alloc((size_t)arguments->count * sizeof *addresses);
+    int64_t begun = client_wall_clock();
     int code = cli_read_addresses(cli, arguments, addresses);
     if (code == CLI_DONE)
         code = add_nodes(cli, addresses, (size_t)arguments->count, arguments->values[ADD_TO]);
+    if (code == CLI_DONE) /* the replicas may have copied a primary that has restarted empty */
+        code = cli_check_losses(cli, begun);
     free(addresses);
     return code;
 }

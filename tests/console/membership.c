@@ -166,6 +166,37 @@ Test(console_membership, add_fails_if_the_replica_ends_up_in_another_shard)
     expect_other_shard_noticed("add --to");
 }
 
+/* The primary comes back without its keys while the new node waits for its first snapshot. */
+static void expect_loss_noticed(const char *command)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "repl-diskless-sync-delay 0\ncluster-node-timeout 60000\n");
+    struct node *old = cluster->nodes[0], *node = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "k", 1000);
+    node_expect(old, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("%s %d %s", command, node_port(old), node_address(node)));
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "is in sync with");
+    node_kill(old);
+    node_restart(old);
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_expect(terminal_shows(terminal, "ended: 1") && terminal_shows(terminal, "has lost"), "%s",
+        terminal_screen(terminal));
+    terminal_end(terminal);
+    cr_expect(node_has_role(old, "master"));
+}
+
+Test(console_membership, add_reports_a_primary_that_loses_its_keys_meanwhile, CASE_TEST)
+{
+    expect_loss_noticed("add --to");
+}
+
+Test(console_membership, replace_keeps_a_primary_that_loses_its_keys_meanwhile, CASE_TEST)
+{
+    expect_loss_noticed("replace");
+}
+
 Test(console_membership, add_succeeds_if_the_shard_fails_over_meanwhile, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
