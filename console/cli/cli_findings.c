@@ -7,10 +7,12 @@
 #include "console/client/client.h"
 #include "console/model/findings_flapping.h"
 #include "console/model/load_sample.h"
+#include "console/model/lost_keys.h"
 #include "console/model/permission.h"
 #include "console/model/ping_sample.h"
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/members.h"
 
 enum {
@@ -118,7 +120,7 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
 
 static bool cli_findings_are_certain(void *context)
 {
-    return !findings_flapping_leaves_doubt(context);
+    return !findings_flapping_leaves_doubt(context) && !lost_keys_are_in_doubt(context);
 }
 
 /* If different findings take turns, none may ever last long enough. So in the end, the next one
@@ -130,6 +132,11 @@ void cli_findings_confirm(struct cli *cli)
     model->findings.skips_settling = true;
     client_run_until(cli->client, cli_findings_are_certain, model, FINDINGS_BRIEF_MS);
     model->findings.skips_settling = false;
+    /* A replica may have had the missing keys at the first poll, and have synchronized since. */
+    unsigned losses = model->log.loss_count;
+    last_seen_update(model, cli->command->reports_losses);
+    if (model->log.loss_count > losses)
+        cli_findings_merge_again(cli, model);
 }
 
 int cli_findings_exit(struct cli *cli, bool quiet)

@@ -13,8 +13,9 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet);
  * lasted long enough, the other nodes have had time to notice the nodes that don't answer us, and
  * all busy nodes were examined before the last merge. */
 bool cli_findings_have_settled(void *context);
-/* Keeps polling while the verdict may be too good, because a finding comes and goes, or has only
- * just appeared or ended. Usually returns at once; after 11 seconds at most. */
+/* Keeps polling while the verdict may be too good, because a finding comes and goes, has only
+ * just appeared or ended, or because a shard may just have lost keys. Usually returns at once;
+ * after 11 seconds at most. */
 void cli_findings_confirm(struct cli *cli);
 /* Returns the exit code for the verdict. With `quiet` and CLI_DONE, nothing will be printed, and
  * the command must return. */

@@ -324,6 +324,31 @@ Test(console_recovery, the_last_copy_is_added_to_a_primary_with_new_keys, LONG_T
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + MORE_KEYS);
 }
 
+/* The replica still has the keys at the first poll, but not when the finding would count. */
+Test(console_recovery, check_notices_that_the_last_copy_is_deleted_while_it_runs, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(
+        1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *output = scratch_printf("%s/check", scratch_folder());
+    cluster_fill(cluster, "k", KEYS);
+    slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "CONFIG SET masterauth new");
+    node_kill(primary);
+    folder_remove(node_path(primary, "appendonlydir"));
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d check", node_port(primary)));
+    wait_until(20000, strstr(node_text(primary, "INFO commandstats"), "countkeysinslot") != NULL ||
+                          slotctl_has_ended(pid));
+    node_expect(replica, "OK", "CONFIG SET masterauth %s", "");
+    waitpid(pid, NULL, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(strstr(text, "has lost") != NULL || strstr(text, "will delete its keys") != NULL,
+        "%s", text);
+}
+
 /* Nothing has seen its former primary, so the replication IDs don't show whose keys it has. */
 Test(console_recovery, a_replica_with_the_keys_of_another_shard_is_no_last_copy, VARIANT_TEST)
 {
