@@ -405,8 +405,10 @@ static int import_copy_all(void *context)
     cli_print(cli, "%s copied (%s)", format_keys(&count, total.written),
         format_bytes(&size, total.bytes));
     if (total.existing.count > 0)
-        cli_print(cli, "; %s already existed and were skipped: --replace overwrites them",
-            format_count(&count, total.existing.count));
+        cli_print(cli, "; %s already existed and were skipped: %s",
+            format_count(&count, total.existing.count),
+            import->was_restarted ? "they may be newer, because the source has been restarted"
+                                  : "--replace overwrites them");
     cli_print(cli, "\n");
     if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
         cli_announce(cli, "warning: %s", import_describe_strays(import).text);
@@ -525,8 +527,8 @@ static int import_announce(struct import *import)
             SLOT_COUNT - cli->model->served);
     if (import->follow && !import->replace && cli->model->keys > 0)
         return import_refuse_to_follow(import);
-    if (import->replace && !import->room.accepted && cli->model->keys > 0 &&
-        import_source_was_restarted(import))
+    import->was_restarted = import_source_was_restarted(import);
+    if (import->replace && !import->room.accepted && cli->model->keys > 0 && import->was_restarted)
         return cli_fail(cli, CLI_PROBLEM,
             "an earlier import is unfinished (see slotctl resume), and its source has since been "
             "restarted or replaced, so this cluster may have the only copy of newer values. Run "

@@ -44,6 +44,7 @@ struct import {
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */
     uint64_t run_ids;        /* checksum of those of the sources; 0: not read yet */
+    bool was_restarted;      /* a source, since an earlier import that is unfinished */
     struct cli reader;       /* its client is that of the source, for redirects */
     bool moving;             /* keys have left the node that listed them */
     unsigned elsewhere;      /* how many keys another node had */

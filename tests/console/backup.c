@@ -799,8 +799,10 @@ Test(console_backup, resumed_import_fails_if_the_source_has_lost_its_keys, CASE_
     waitpid(pid, NULL, 0);
     node_kill(source);
     node_restart(source);
+    node_expect(source, "OK", "SET %s old", node_text(node, "RANDOMKEY"));
     cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has 0 keys instead of 40,000"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has 1 key instead of 40,000"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("--replace"), "%s", slotctl_output);
     cr_expect_eq(slotctl("%s", import), 0, "the loss is reported once: %s", slotctl_output);
 }
 
