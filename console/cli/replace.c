@@ -10,6 +10,7 @@
 #include "console/client/client.h"
 #include "console/model/capacity.h"
 #include "console/model/changes.h"
+#include "console/model/clocks.h"
 #include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
@@ -206,10 +207,12 @@ static int replace_check_data(const struct replacement *replacement)
     if (primary != MODEL_NOBODY && model->nodes[primary]->shard >= 0)
         primary = model->shards[model->nodes[primary]->shard].primary;
     if (new_node == MODEL_NOBODY || primary == MODEL_NOBODY || new_node == primary ||
-        model->nodes[new_node]->slot_count > 0 ||
-        !capacity_loses_keys(model->nodes[new_node], model->nodes[primary]))
+        model->nodes[new_node]->slot_count > 0)
         return replace_check_json(replacement);
-    capacity_fail(model, new_node, primary, &error);
+    if (capacity_loses_keys(model->nodes[new_node], model->nodes[primary]))
+        capacity_fail(model, new_node, primary, &error);
+    else if (clocks_check_successor(model, new_node, primary, &error))
+        return replace_check_json(replacement);
     return cli_fail(replacement->cli, CLI_PROBLEM, "%s", error.text);
 }
 
@@ -465,8 +468,8 @@ const struct cli_command replace_command = {
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
         "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
         "throughout. To continue after an interruption, run the same command again. "
-        "A new node is refused if it lacks a database that the shard uses, or would evict keys "
-        "because of its maxmemory. "
+        "A new node is refused if it lacks a database that the shard uses, would evict keys "
+        "because of its maxmemory, or would expire them early because its clock is ahead. "
         "If NODE may have JSON documents, a new node without JSON is refused, and with another "
         "implementation of JSON the documents may differ.\n"
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "

@@ -16,6 +16,7 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
+#include "console/model/clocks.h"
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
@@ -539,15 +540,20 @@ static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
     return CLI_DONE;
 }
 
-/* All nodes answer, so a primary without a replica would stop the command when its turn comes. */
+/* All nodes answer, so a primary without a usable replica would stop the command in its turn. */
 static int rolling_check_successors(struct cli *cli, const struct cli_nodes *nodes)
 {
     const struct model *model = cli->model;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         struct finding_text name = finding_node_name(model, i);
-        if (!node->replica && node->slot_count > 0 && rolling_includes(nodes, &node->id) &&
-            model_best_replica(model, node) == MODEL_NOBODY)
+        struct error error;
+        if (node->replica || node->slot_count == 0 || !rolling_includes(nodes, &node->id))
+            continue;
+        int successor = model_best_replica(model, node);
+        if (successor != MODEL_NOBODY && !clocks_check_successor(model, successor, i, &error))
+            return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+        if (successor == MODEL_NOBODY)
             return cli_fail(cli, CLI_PROBLEM,
                 "primary %s has no replica that could take over during its restart. Add one with "
                 "slotctl add HOST:PORT --to %s, or name only the other nodes with --at",

@@ -404,7 +404,8 @@ static int findings_compare_clocks(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* Clocks are compared with the median of the nodes' clocks, because ours may be wrong. */
+/* Clocks are compared with the median of the nodes' clocks, because ours may be wrong. It only
+ * breaks a tie. */
 static void findings_find_clocks(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -414,8 +415,10 @@ static void findings_find_clocks(
     for (size_t i = 0; i < model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->figures.clock_us > 0)
             ahead[count++] = model->nodes[i]->clock_ahead;
+    if (count % 2 == 0)
+        ahead[count++] = 0;
     qsort(ahead, count, sizeof *ahead, findings_compare_clocks);
-    int64_t middle = count > 0 ? ahead[count / 2] : 0;
+    int64_t middle = ahead[count / 2];
     free(ahead);
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];

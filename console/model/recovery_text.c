@@ -163,12 +163,12 @@ struct finding_text recovery_describe_loss(
         recovery->is_refilled ? "all keys that %s has received since its restart are lost"
                               : losses[recovery->copy],
         name.text);
-    text_print(text.text, sizeof text.text, "%s; %s%s%s", copy.text,
+    bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
+    text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,
         recovery->strays > 0 ? "apart from keys of other shards, " : "",
-        !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
-            ? "apart from evictions, "
-        : clocks_expire_early(model, recovery->replica) ? "apart from keys that expire too early, "
-                                                        : "",
+        evicts ? "apart from evictions, " : "",
+        clocks_expire_early(model, recovery->replica) ? "apart from keys that expire too early, "
+                                                      : "",
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
     enum replica_json json = replica_json_of(model, model->nodes[recovery->replica]);

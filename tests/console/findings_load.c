@@ -400,6 +400,17 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
         slotctl("-p %d --yes reshard --to %d --range 0", node_port(source), node_port(target)), 1,
         "%s", slotctl_output);
     node_expect(source, "v", "GET {06S}");
+    cr_expect_eq(slotctl("-p %d check", node_port(source)), 5);
+    cr_expect(
+        slotctl_printed(scratch_printf("clock of %d is", node_port(target))), "%s", slotctl_output);
+    bad_host_begin((struct bad_host){ .clock_ahead_s = 3600 });
+    struct node *early = cluster_add_node(two, NULL);
+    bad_host_end();
+    port = node_port(source);
+    cr_expect_eq(slotctl("-p %d --dry-run replace %d %s", port, port, node_address(early)), 1);
+    cr_expect_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(early), port), 0);
+    cr_expect_eq(slotctl("-p %d --dry-run rolling --at %d true", port, port), 1);
+    cr_expect(slotctl_printed("the clocks of"), "%s", slotctl_output);
     node_expect(old, "OK", "SET k v EX 1800");
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(source), node_address(old)), 1);
     cr_expect(slotctl_printed("ahead of that of this host"), "%s", slotctl_output);
