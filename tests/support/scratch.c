@@ -84,6 +84,11 @@ const char *scratch_folder(void)
     return path;
 }
 
+char *scratch_path(const char *name)
+{
+    return scratch_printf("%s/%s", scratch_folder(), name);
+}
+
 static void scratch_print_tail(const char *path)
 {
     FILE *file = fopen(path, "r");

@@ -13,6 +13,9 @@
 /* The folder of the running test, below $TMPDIR or /tmp. The first call makes it. */
 const char *scratch_folder(void);
 
+/* The path of a file in that folder, as scratch text. */
+char *scratch_path(const char *name);
+
 /* These return scratch text, and may be called by any thread. */
 char *scratch_printf(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *scratch_vprintf(const char *format, va_list args);

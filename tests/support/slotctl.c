@@ -55,6 +55,11 @@ const char *slotctl_json_text(const json_t *json, const char *name)
     return text != NULL ? text : "";
 }
 
+int64_t slotctl_json_number(const json_t *json, const char *name)
+{
+    return json_integer_value(json_object_get(json, name));
+}
+
 bool slotctl_printed(const char *part)
 {
     return strstr(slotctl_output, part) != NULL;

@@ -83,5 +83,7 @@ bool slotctl_found(
 
 /* A string in a JSON object; "" where there is none. */
 const char *slotctl_json_text(const json_t *json, const char *name);
+/* An integer in a JSON object; 0 where there is none. */
+int64_t slotctl_json_number(const json_t *json, const char *name);
 
 #endif

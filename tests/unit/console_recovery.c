@@ -38,6 +38,16 @@ static void expect_advice(const char *kind, const char *part)
     cr_expect_not_null(strstr(advice, part), "%s", advice);
 }
 
+/* refusal: a part of the error; NULL: the guard permits it. */
+static void expect_guard(struct guard_request request, const char *refusal)
+{
+    struct error error = { "" };
+    request.node = fake_cluster_find(model, request.node);
+    request.peer = fake_cluster_find(model, request.peer);
+    cr_expect_eq(guard_permits(model, &request, &error), refusal == NULL, "%s", error.text);
+    cr_expect(refusal == NULL || strstr(error.text, refusal) != NULL, "%s", error.text);
+}
+
 /* --- the table --- */
 
 /* 7005 is the only replica of 7001 that answers. */
@@ -466,8 +476,6 @@ Test(console_recovery, a_former_replica_with_the_keys_is_named)
         "master_replid:other\r\nlast_copy_replid:own\r\nlast_copy_file:saved.rdb");
     expect_recovery_advice("7005 (saved.rdb", true);
 }
-
-static void expect_guard(struct guard_request request, const char *refusal);
 
 static const char *advice_after(enum model_contact contact_7004)
 {
@@ -1221,16 +1229,6 @@ Test(console_recovery, only_an_election_that_loses_keys_delays_another_shard)
 }
 
 /* --- the guard --- */
-
-/* refusal: a part of the error; NULL: the guard permits it. */
-static void expect_guard(struct guard_request request, const char *refusal)
-{
-    struct error error = { "" };
-    request.node = fake_cluster_find(model, request.node);
-    request.peer = fake_cluster_find(model, request.peer);
-    cr_expect_eq(guard_permits(model, &request, &error), refusal == NULL, "%s", error.text);
-    cr_expect(refusal == NULL || strstr(error.text, refusal) != NULL, "%s", error.text);
-}
 
 /* 7001 has 5,461 keys in 5 MB, and 7005 is in sync with it. */
 static void set_limit(int port, int megabytes, const char *policy)

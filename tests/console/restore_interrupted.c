@@ -1,0 +1,421 @@
+/* slotctl restore and import, when they are interrupted or a primary fails while they write. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
+#include "tests/support/wait.h"
+#include <signal.h>
+#include <sys/wait.h>
+
+TestSuite(console_restore_interrupted, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
+
+/* Primaries wait 5 seconds for more replicas by default. */
+static const char at_once[] = "repl-diskless-sync-delay 0\n";
+
+static const char library[] =
+    "#!lua name=mylib\nredis.register_function('answer', function() return 42 end)";
+
+/* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
+ * the primary. */
+static void killed_restore_continues(void)
+{
+    enum { KEYS = 20000 };
+    struct cluster *source = cluster_start(3, 0, "%s", at_once);
+    struct cluster *target = cluster_start(4, 1, "cluster-node-timeout 30000\n%s", at_once);
+    struct node *primary = target->nodes[3], *replica = cluster_replica_of(target, primary);
+    int port = cluster_first_port(target), status;
+    cluster_fill(source, "key:", KEYS);
+    slotctl_wait_clean(source);
+    slotctl_wait_clean(target);
+    cr_assert_eq(slotctl("-p %d backup %s", cluster_first_port(source), scratch_path("b")), 0, "%s",
+        slotctl_output);
+    node_pause(primary);
+    pid_t pid = slotctl_start(scratch_path("restore.out"),
+        scratch_printf("-p %d restore %s --yes", port, scratch_path("b")));
+    wait_until(30000, node_integer(target->nodes[0], "DBSIZE") > 100);
+    kill(pid, SIGKILL);
+    waitpid(pid, &status, 0);
+    cr_assert(WIFSIGNALED(status), "it was still running");
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    cr_assert_eq(slotctl("-p %d wait ok", port), 0, "%s", slotctl_output);
+
+    cr_expect_eq(
+        slotctl("-p %d restore %s --yes", port, scratch_path("b")), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("continuing an interrupted restore"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(target, "key:", KEYS), 0);
+    cr_expect_eq(
+        slotctl("-p %d restore %s --yes", port, scratch_path("b")), 1, "it isn't continued twice");
+
+    /* Functions go to all primaries, but not to the one that is down and has no slots any more. */
+    node_expect(source->nodes[0], "mylib", "FUNCTION LOAD %s", library);
+    cr_expect_eq(slotctl("-p %d backup %s", cluster_first_port(source), scratch_path("f")), 0);
+    cr_expect_eq(slotctl("-p %d restore %s --yes --missing", port, scratch_path("f")), 0, "%s",
+        slotctl_output);
+    node_expect(replica, "42", "FCALL answer 0");
+}
+
+TEST_BOTH(console_restore_interrupted, killed_restore_continues, VARIANT_TEST)
+
+enum { MANY_KEYS = 40000, SAMPLE = MANY_KEYS / 1000 };
+
+static void set_many(struct node *node, const char *value)
+{
+    for (int i = 0; i < MANY_KEYS; i += 1000) {
+        for (int j = 0; j < 1000; j++)
+            client_queue(node_client(node), "SET key:%d %s", i + j, value);
+        client_expect_success(node_client(node), 1000);
+    }
+}
+
+static int count_many(struct node *node, int step, const char *value)
+{
+    int count = 0;
+    for (int i = 0; i < MANY_KEYS; i += 1000 * step) {
+        for (int j = 0; j < 1000; j++)
+            client_queue(node_client(node), "GET key:%d", i + j * step);
+        for (int j = 0; j < 1000; j++) {
+            redisReply *reply = client_next_reply(node_client(node));
+            count += strcmp(reply->str, value) == 0;
+            freeReplyObject(reply);
+        }
+    }
+    return count;
+}
+
+/* slotctl is stopped, or the node's writes are paused, at any time. So each call lets through only
+ * the requests that slotctl sends without waiting for a reply. It leaves slotctl stopped. */
+static void let_some_writes_through(struct node *node, pid_t pid)
+{
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    kill(pid, SIGCONT);
+    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
+    kill(pid, SIGSTOP);
+    waitpid(pid, NULL, WUNTRACED);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+}
+
+static void load_version(struct node *node, int version)
+{
+    node_expect(node, "lib", "FUNCTION LOAD REPLACE %s",
+        scratch_printf(
+            "#!lua name=lib\nredis.register_function('version', function() return %d end)",
+            version));
+}
+
+/* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way,
+ * and clients keep using what it has written. Returns what `slotctl resume` prints as JSON. */
+static json_t *resume_after_newer_writes(struct node *node, const char *command)
+{
+    int port = node_port(node), status, newer = 0;
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid =
+        slotctl_start(scratch_path("killed"), scratch_printf("-p %d --yes %s", port, command));
+    wait_until(
+        30000, (let_some_writes_through(node, pid), count_many(node, SAMPLE, "saved") > 250));
+    kill(pid, SIGKILL);
+    waitpid(pid, &status, 0);
+    cr_assert(WIFSIGNALED(status), "it was still running");
+    for (int i = 0; i < MANY_KEYS; i += SAMPLE) {
+        if (strcmp(node_text(node, "GET key:%d", i), "saved") == 0) {
+            node_expect(node, "5", "SETRANGE key:%d 0 newer", i);
+            newer++;
+        }
+    }
+    load_version(node, 2);
+    cr_expect_eq(slotctl("-p %d --dry-run resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl_printed("even if clients have changed them"),
+        strncmp(command, "restore", 7) == 0, "%s", slotctl_output);
+    json_t *resume = slotctl_json(-1, "-p %d resume 1 --yes", port);
+    const json_t *result = json_array_get(json_object_get(resume, "results"), 0);
+    cr_expect_eq(slotctl_json_number(resume, "exit_code"),
+        slotctl_json_number(result, "doubtful") > 0, "%s", slotctl_output);
+    node_expect(node, "2", "FCALL version 0");
+    cr_expect_eq(count_many(node, 1, "newer"), newer);
+    return resume;
+}
+
+static void resumed_restore_leaves_newer_writes(void)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    set_many(node, "saved");
+    load_version(node, 1);
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    json_t *resume =
+        resume_after_newer_writes(node, scratch_printf("restore %s --replace", scratch_path("b")));
+    const json_t *restore = json_array_get(json_object_get(resume, "results"), 0);
+    cr_expect_leq(count_many(node, 1, "old"), slotctl_json_number(restore, "doubtful"));
+    json_decref(resume);
+}
+
+TEST_BOTH(console_restore_interrupted, resumed_restore_leaves_newer_writes, VARIANT_TEST)
+
+/* The keys get the backup's idle time back, and keep it if they are changed during a BGSAVE. */
+Test(console_restore_interrupted, resumed_restore_does_not_trust_the_idle_time_from_the_backup,
+    LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct node *node = node_start_owner("%smaxmemory-policy allkeys-lru\n", at_once);
+    node_expect(node, "OK", "SET key:0 saved");
+    redisReply *saved = client_command(node_client(node), "DUMP key:0");
+    for (int i = 0; i < MANY_KEYS; i++)
+        client_queue(node_client(node), "RESTORE key:%d 0 %b REPLACE IDLETIME 5000", i, saved->str,
+            saved->len);
+    client_expect_success(node_client(node), MANY_KEYS);
+    freeReplyObject(saved);
+    load_version(node, 1);
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    wait_until(20000, strstr(node_text(node, "BGSAVE"), "started") != NULL);
+    json_decref(
+        resume_after_newer_writes(node, scratch_printf("restore %s --replace", scratch_path("b"))));
+}
+
+/* Returns when the command has written more than its first group of keys, and has been killed. */
+static void kill_after_some_keys(struct node *node, const char *command)
+{
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("killed"), command);
+    wait_until(30000, (let_some_writes_through(node, pid), node_integer(node, "DBSIZE") > 2000));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+}
+
+/* The path is cut in the middle of a character for the operation's summary. */
+Test(console_restore_interrupted, restore_continues_exactly_where_ctrl_c_has_stopped_it,
+    VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *path = scratch_path(strlen(scratch_path("")) % 2 ? "" : "x");
+    for (int i = 0; i < 60; i++)
+        path = scratch_printf("%sü", path);
+    set_many(node, "saved");
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), path), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    const char *restore = scratch_printf("-p %d --yes restore %s --replace", node_port(node), path);
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("stopped"), restore);
+    wait_until(
+        30000, (let_some_writes_through(node, pid), count_many(node, SAMPLE, "saved") > 250));
+    kill(pid, SIGINT);
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    int restored = (int)node_integer(node, "EVAL %s 0",
+        "#!lua flags=allow-cross-slot-keys\n"
+        "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do "
+        "if redis.call('GET', k) == 'saved' then redis.call('SET', k, 'newer') n = n + 1 end end "
+        "return n");
+    cr_assert_lt(restored, MANY_KEYS);
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "newer"), restored);
+    cr_expect_eq(count_many(node, 1, "old"), 0);
+}
+
+/* Neither may start from the beginning, or leave its progress behind for `resume`. */
+Test(console_restore_interrupted, only_one_slotctl_continues_a_restore, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once), *other = node_start_owner("");
+    const char *command = scratch_printf("restore %s --replace", scratch_path("b"));
+    const char *restore = scratch_printf("-p %d --yes %s", node_port(node), command);
+    set_many(node, "saved");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "FLUSHALL");
+    kill_after_some_keys(node, restore);
+    cr_expect_eq(slotctl("-p %d --yes %s", node_port(other), command), 0, "%s", slotctl_output);
+
+    struct terminal *terminal =
+        terminal_start(200, 24, "", "%s -p %d %s", console_path(), node_port(node), command);
+    terminal_wait(terminal, 30000, "Restore them?");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("second"), scratch_printf("%s --accept-loss", restore));
+    wait_until(30000, (slotctl("-p %d resume", node_port(node)), slotctl_printed("running")));
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("working on the same keys"), "%s", slotctl_output);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, NULL, 0);
+
+    set_many(node, "newer");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, "was finished or forgotten");
+    terminal_end(terminal);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", node_port(node)), 1, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "newer"), MANY_KEYS);
+}
+
+/* Redis 7.0 refuses hashes with field expiration. Every twentieth key is one. */
+Test(console_restore_interrupted, resumed_restore_reports_keys_that_were_refused_before, LONG_TEST)
+{
+    struct node *source = node_start("");
+    set_many(source, "saved");
+    for (int i = 0; i < MANY_KEYS / 20; i++)
+        client_queue(node_client(source), "HSETEX hash:%d EX 100000 FIELDS 1 field saved", i);
+    client_expect_success(node_client(source), MANY_KEYS / 20);
+    node_expect(source, "OK", "SAVE");
+    setenv("SERVER", "redis-server", 1);
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore = scratch_printf(
+        "-p %d --yes restore %s --replace", node_port(node), node_path(source, "dump.rdb"));
+    kill_after_some_keys(node, restore);
+    cr_expect_not_null(strstr(file_read(scratch_path("killed"), NULL), "refused: hash:"));
+    for (int i = 0; i < MANY_KEYS / 20; i++)
+        client_queue(node_client(node), "SET hash:%d old", i);
+    client_expect_success(node_client(node), MANY_KEYS / 20);
+    cr_expect_eq(slotctl("%s", restore), 1);
+    cr_expect(
+        slotctl_printed("and listed, before the restore was interrupted"), "%s", slotctl_output);
+}
+
+Test(console_restore_interrupted, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
+    set_many(node, "saved");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "FLUSHALL");
+    kill_after_some_keys(node, restore);
+    node_expect(node, "OK", "FLUSHALL");
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("even if clients have deleted them"), "%s", slotctl_output);
+    cr_expect_eq(node_integer(node, "DBSIZE"), MANY_KEYS);
+}
+
+Test(console_restore_interrupted, resumed_restore_fails_if_a_primary_may_have_its_old_values_again)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
+    set_many(node, "saved");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    set_many(node, "old");
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "OK", "FLUSHDB");
+    kill_after_some_keys(node, restore);
+    node_kill(node);
+    node_restart(node);
+    cr_assert_eq(slotctl("-p %d wait ok", node_port(node)), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may have their old values again"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect_eq(count_many(node, 1, "saved"), MANY_KEYS);
+}
+
+Test(console_restore_interrupted, import_notices_a_primary_that_has_failed_after_its_last_key)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    int status;
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, first));
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, second));
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes import %s", node_port(second), node_address(source)));
+    wait_until(30000,
+        node_integer(first, "DBSIZE") == 1 && node_info_number(second, "blocked_clients") > 0);
+    node_kill(first);
+    node_restart(first);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    cr_expect(status != 0 || node_integer(first, "DBSIZE") == 1, "%s",
+        file_read(scratch_path("output"), NULL));
+}
+
+Test(console_restore_interrupted, import_loads_functions_again_after_a_restart)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    load_version(source, 1);
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes import %s", node_port(second), node_address(source)));
+    wait_until(30000, strcmp(node_text(first, "FCALL version 0"), "1") == 0);
+    node_kill(first);
+    node_restart(first);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, NULL, 0);
+    node_expect(first, "1", "FCALL version 0");
+}
+
+/* The first primary receives its keys, and restarts empty with this configuration and little memory
+ * while the second holds the restore up. So only the repeated writes can fail. */
+static void expect_failure_in_repeat(const char *config, const char *text)
+{
+    enum { KEYS = 400 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start(""), *first = cluster->nodes[0], *second = cluster->nodes[1];
+    int status;
+    node_text(source, "EVAL %s 0 %d",
+        "for i = 1, ARGV[1] do redis.call('SET', '{b}' .. i, ('x'):rep(20000)) end", KEYS);
+    node_expect(source, "OK", "SET %s 1", cluster_find_key(cluster, second));
+    node_expect(source, "OK", "SAVE");
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes restore %s", node_port(second), node_path(source, "dump.rdb")));
+    wait_until(30000,
+        node_integer(first, "DBSIZE") == KEYS && node_info_number(second, "blocked_clients") > 0);
+    node_kill(first);
+    node_add_config(first, "%s", config);
+    node_restart(first);
+    node_expect(first, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(first, "used_memory") + 4000000);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(second, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(scratch_path("output"), NULL);
+    cr_expect(status != 0 && strstr(output, text) != NULL, "%s", output);
+}
+
+Test(console_restore_interrupted, keys_that_are_refused_in_a_repeat_are_reported, VARIANT_TEST)
+{
+    expect_failure_in_repeat("rename-command RESTORE \"\"\n", "400 keys refused");
+}
+
+Test(console_restore_interrupted, evictions_in_a_repeat_are_reported, VARIANT_TEST)
+{
+    expect_failure_in_repeat("maxmemory-policy allkeys-lru\n", "lost to eviction");
+}
+
+/* It isn't known which keys it has written, so all existing keys are kept. */
+static void resumed_import_leaves_newer_writes(void)
+{
+    struct node *node = node_start_owner(""), *source = node_start("");
+    set_many(source, "saved");
+    set_many(node, "old");
+    node_expect(source, "OK", "SET another saved");
+    json_t *resume = resume_after_newer_writes(
+        node, scratch_printf("import %s --replace", node_address(source)));
+    const json_t *import = json_array_get(json_object_get(resume, "results"), 0);
+    cr_expect_eq(slotctl_json_number(import, "existing") + slotctl_json_number(import, "copied"),
+        MANY_KEYS + 1);
+    json_decref(resume);
+    node_expect(node, "saved", "GET another");
+}
+
+TEST_BOTH(console_restore_interrupted, resumed_import_leaves_newer_writes, VARIANT_TEST)
+
+Test(console_restore_interrupted, resumed_import_fails_if_the_source_has_lost_its_keys, CASE_TEST)
+{
+    struct node *node = node_start_owner(""), *source = node_start("save \"\"\n");
+    const char *import =
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source));
+    set_many(source, "saved");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("killed"), import);
+    wait_until(30000, (let_some_writes_through(node, pid), node_integer(node, "DBSIZE") > 0));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_kill(source);
+    node_restart(source);
+    node_expect(source, "OK", "SET %s old", node_text(node, "RANDOMKEY"));
+    cr_expect_eq(slotctl("%s", import), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has 1 key instead of 40,000"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("--replace"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", import), 0, "the loss is reported once: %s", slotctl_output);
+}
