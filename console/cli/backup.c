@@ -609,6 +609,7 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
 
 static int backup_do(struct backup *backup, const char *path)
 {
+    fflush(stdout); /* what is going to be done */
     cli_interrupt_catch(&backup->interrupt, backup->cli);
     backup->started = client_now();
     backup->begun = time(NULL);

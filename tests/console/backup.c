@@ -240,7 +240,7 @@ Test(console_backup, a_failed_backup_keeps_the_file_of_a_failed_primary, CASE_TE
     cr_expect_eq(node_integer(one, "DBSIZE"), keys);
 }
 
-Test(console_backup, a_killed_backup_keeps_the_file_of_a_failed_primary, CASE_TEST)
+static void expect_file_to_survive(int signal)
 {
     struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 60000\n", at_once);
     const char *file = scratch_path("b/shard-A.rdb");
@@ -248,14 +248,40 @@ Test(console_backup, a_killed_backup_keeps_the_file_of_a_failed_primary, CASE_TE
     pid_t pid = lose_copied_primary(cluster);
     wait_until(20000, access(file, R_OK) == 0);
     long size = file_size(file);
-    kill(pid, SIGKILL);
+    kill(pid, signal);
     waitpid(pid, NULL, 0);
+    cr_expect_eq(access(file, F_OK) == 0, signal == SIGKILL, "it cleans up if it can");
     node_restart(cluster->nodes[0]);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 0");
     cluster_wait_ok(cluster, 20000);
     cr_expect_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), scratch_path("b")), 0,
         "%s", slotctl_output);
     cr_expect_eq(file_size(scratch_path("b/incomplete-1/shard-A.rdb")), size, "%s", slotctl_output);
+}
+
+Test(console_backup, a_killed_backup_keeps_the_file_of_a_failed_primary, CASE_TEST)
+{
+    expect_file_to_survive(SIGKILL);
+}
+
+Test(console_backup, a_closed_terminal_keeps_the_file_of_a_failed_primary, CASE_TEST)
+{
+    expect_file_to_survive(SIGHUP);
+}
+
+/* The first backup has found the directory empty, and is held before it begins to copy. */
+Test(console_backup, a_backup_that_has_finished_meanwhile_is_not_overwritten, CASE_TEST)
+{
+    struct node *slow = node_start_owner(at_once), *quick = node_start_owner(at_once);
+    node_expect(quick, "OK", "SET k v");
+    slotctl_hold(scratch_printf("-p %d backup %s", node_port(slow), scratch_path("b")));
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(quick), scratch_path("b")), 0, "%s", slotctl_output);
+    cr_expect(slotctl_release() == 1 && slotctl_printed("has just written a backup"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s", node_port(slow), scratch_path("b")), 0, "%s",
+        slotctl_output);
+    node_expect(slow, "v", "GET k");
 }
 
 /* That node is no successor of the primary, whose file may lack the keys that had moved. */

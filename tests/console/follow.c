@@ -360,6 +360,26 @@ Test(console_follow, notices_a_failover_that_was_reversed, CASE_TEST)
     node_expect(primary, "1", "GET a");
 }
 
+/* Neither the slot's owner at the start nor its replica is involved in the failover. */
+Test(console_follow, notices_a_failover_that_follows_a_move, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    target = cluster_start(2, 1, "");
+    struct node *primary = target->nodes[1], *replica = cluster_replica_of(target, primary);
+    int port = node_port(primary);
+    node_expect(source, "OK", "SET {06S} 1"); /* slot 0 */
+    start_import(source, "");
+    wait_until_following();
+    cr_assert_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0", port, port), 0, "%s", slotctl_output);
+    node_expect(primary, "1", "DEL {06S}"); /* stands for a write that the replica has missed */
+    slotctl_wait_clean(target);
+    cr_assert_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(replica)), 0, "%s", slotctl_output);
+    finish_import();
+    node_expect(replica, "1", "GET {06S}");
+}
+
 Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
 {
     static const char library[] =
