@@ -614,6 +614,11 @@ static bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
+    if (request->peer_empty && recovery.undoes_writes)
+        return error_set(error,
+            "%s has received keys since the plan was made, and this would delete them. Run slotctl "
+            "check now: it shows how to keep the keys of both nodes",
+            finding_node_name(model, primary).text);
     if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
         return error_set(error,
             "%s still follows %s, which has been replaced, so a takeover would lose all writes "

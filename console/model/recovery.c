@@ -675,11 +675,10 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         !recovery.drops_keys && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         recovery.disk == RECOVERY_DISK_EMPTY;
-    recovery.is_refilled = recovery.replica != MODEL_NOBODY &&
-                           recovery_is_refilled(node, model->nodes[recovery.replica]) &&
-                           recovery_is_last_copy(model, recovery.replica);
+    recovery.undoes_writes = recovery.replica != MODEL_NOBODY && node->figures.keys > 0 &&
+                             recovery_is_last_copy(model, recovery.replica);
     recovery.needs_consent =
-        recovery.is_refilled ||
+        recovery.undoes_writes ||
         (recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&
             (model_node_is_lost(node) || !recovery_is_last_copy(model, recovery.replica)));
     return recovery;

@@ -69,7 +69,8 @@ struct recovery {
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */
     bool takes_over;
-    bool is_refilled; /* `replica` is the last copy, and recovery_is_refilled() holds */
+    /* `replica` is the last copy, but the primary has keys, which may be newer. */
+    bool undoes_writes;
     /* No node can have keys that would be lost if the replica took over now. */
     bool is_harmless;
     /* The replica lacks more than the last writes, which another node may have. So even a takeover

@@ -160,8 +160,8 @@ struct finding_text recovery_describe_loss(
                               name = finding_node_name(model, primary);
     char loss[120];
     text_print(loss, sizeof loss,
-        recovery->is_refilled ? "all keys that %s has received since its restart are lost"
-                              : losses[recovery->copy],
+        recovery->undoes_writes ? "all writes to %s since they were last connected are lost"
+                                : losses[recovery->copy],
         name.text);
     bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
     text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,

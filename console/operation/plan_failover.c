@@ -89,7 +89,7 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         [RECOVERY_FULL_COPY] = "The last writes may be lost.",
     };
     if (!recovery->is_harmless)
-        plan_add_loss(plan, losses[recovery->copy]);
+        plan_add_loss(plan, losses[recovery->undoes_writes ? RECOVERY_OLD_COPY : recovery->copy]);
     if (recovery->lost_has_more)
         plan_add_loss(plan, "A replica that is down may have more keys.");
     if (recovery->strays == RECOVERY_STRAYS_UNKNOWN)
@@ -193,6 +193,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
+        plan->steps[0].peer_empty =
+            !accepts_loss && !plan->steps[0].peer_lost && model->nodes[primary]->figures.keys == 0;
         if (recovery.other_count > 0)
             plan_note(plan, "first %s",
                 recovery_backup_describe(model, recovery.others, recovery.other_count).text);

@@ -94,6 +94,7 @@ static bool step_guard_permits(
         .peer = step_guard_find(operation, step->peer),
         .copy = (enum recovery_copy)step->copy,
         .peer_lost = step->peer_lost,
+        .peer_empty = step->peer_empty,
         .accepts_loss = step->accepts_loss,
         .strays = step->strays,
         .leaving = step->left_behind ? NULL : &leaving };

@@ -805,7 +805,7 @@ Test(console_recovery, a_last_copy_takes_over_late_only_if_its_primary_is_still_
     static const char restarted[] =
         "master_replid:new\r\nuptime_in_seconds:15\r\nrdb_last_load_keys_loaded:0\r\n";
     struct guard_request request = { GUARD_TAKE_OVER, fake_cluster_find(model, 7005),
-        fake_cluster_find(model, 7001), .copy = RECOVERY_FULL_COPY };
+        fake_cluster_find(model, 7001), .copy = RECOVERY_FULL_COPY, .peer_empty = true };
     struct plan plan;
     struct error error;
     set_replica(307, "master_replid:old\r\nmaster_link_down_since_seconds:20");
@@ -817,11 +817,17 @@ Test(console_recovery, a_last_copy_takes_over_late_only_if_its_primary_is_still_
 
     fake_cluster_say(model, 7001, scratch_printf("%sdb0:keys=900,expires=0\r\n", restarted));
     fake_cluster_update(model);
-    cr_assert(plan_failover(model, request.node, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s",
-        error.text);
-    expect_plan_refused(
-        plan_failover_check_consent(model, &plan, &error), &error, "since its restart are lost");
-    plan_free(&plan);
+    expect_plan_refused(guard_permits(model, &request, &error), &error, "has received keys since");
+    fake_cluster_say(model, 7001, scratch_printf("%sdb0:keys=90,expires=0\r\n", restarted));
+    for (int has_aof = 0; has_aof < 2; has_aof++) {
+        fake_cluster_set_saving(model, 7001, "", has_aof ? "yes" : "no");
+        fake_cluster_update(model);
+        cr_assert(plan_failover(model, request.node, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s",
+            error.text);
+        expect_plan_refused(
+            plan_failover_check_consent(model, &plan, &error), &error, "last connected are lost");
+        plan_free(&plan);
+    }
 }
 
 Test(console_recovery, the_better_of_two_last_copies_takes_over)
