@@ -407,6 +407,9 @@ bool cli_keys_finish(struct cli_keys *keys)
 
 /* --- primaries that restart or are replaced --- */
 
+const char cli_keys_old_values[] = "a primary was restarted or replaced in the meantime, so keys "
+                                   "that were written there may have their old values again";
+
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name)
 {
     return keys->only == NULL || slot_set_has(keys->only, slot_of_key(name));
@@ -539,7 +542,8 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
 {
     struct cli_keys again;
     struct format count;
-    cli_keys_init(&again, keys->cli, keys->replace);
+    cli_keys_init(&again, keys->cli, keys->replace && keys->is_sole_writer);
+    keys->was_repeated = true;
     again.only = slots;
     again.room = keys->room;
     again.interrupt = keys->interrupt;
@@ -549,8 +553,9 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     cli_keys_add_refused(keys, &again);
     if (again.written > 0)
         cli_print(keys->cli,
-            "a primary was restarted or replaced in the meantime: %s key%s written again\n",
-            format_count(&count, again.written), again.written == 1 ? "" : "s");
+            "a primary was restarted or replaced in the meantime: %s written again, even if "
+            "clients had deleted them\n",
+            format_keys(&count, again.written));
 }
 
 bool cli_keys_write_all(

@@ -31,6 +31,8 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 struct cli_keys {
     struct cli *cli;
     bool replace;                 /* overwrite existing keys; may change */
+    bool is_sole_writer;          /* no clients write, so `replace` also applies to a repeat */
+    bool was_repeated;            /* see cli_keys_write_all */
     int64_t written, bytes;       /* bytes of their values */
     struct cli_key_list existing; /* that exist and were not overwritten */
     struct cli_key_list refused;  /* whose values a node doesn't accept */
@@ -78,9 +80,12 @@ bool cli_keys_finish(struct cli_keys *keys);
 /* Calls `write`, which must write every key for which cli_keys_wants is true, and call
  * cli_keys_look periodically. Then waits for all replies. A primary that restarts in the meantime,
  * or a replica that takes over, may lack keys, so `write` is then called again for the affected slots.
- * Returns false and sets keys->failure if not all keys were written. */
+ * That repeat writes only missing keys, because clients may have changed the others. Returns false
+ * and sets keys->failure if not all keys were written. */
 bool cli_keys_write_all(
     struct cli_keys *keys, void (*write)(void *context, struct cli_keys *keys), void *context);
+/* The error for a command with --replace after such a repeat. */
+extern const char cli_keys_old_values[];
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name);
 /* Checks for replies and for Ctrl-C without blocking. Returns false and sets keys->failure if no
  * more keys can be written. */

@@ -162,7 +162,8 @@ void import_copy_sources(void *context, struct cli_keys *keys)
     import->written = keys;
     if (keys->only == NULL)
         import->strays = 0;
-    if (keys->only != NULL && !import_load_functions(import, keys->replace, keys))
+    if (keys->only != NULL &&
+        !import_load_functions(import, import->replace || import->follow, keys))
         return;
     import_find_databases(import);
     for (size_t i = 0; i < import->source_count; i++) {
@@ -198,15 +199,23 @@ static bool import_has_moved(struct import *import)
     return moved;
 }
 
-/* Copies all keys, again if some may have been missed. `total` gets the sums. */
+/* Copies all keys, again if some may have been missed. `total` gets the sums. Without --follow,
+ * clients may be using this cluster, so no key is overwritten twice. */
 static void import_copy_attempts(struct import *import, struct cli_keys *total)
 {
+    bool has_old_values = import->replace && !import->follow && import->cli->model->keys > 0;
     for (int attempt = 1;; attempt++) {
         struct cli_keys keys;
-        cli_keys_init(&keys, import->cli, import->replace);
+        cli_keys_init(&keys, import->cli, import->replace && (attempt == 1 || import->follow));
+        keys.is_sole_writer = import->follow;
         keys.room = &import->room;
         if (!cli_keys_write_all(&keys, import_copy_sources, import))
             import_keep_failure(import, keys.failure);
+        if (has_old_values && keys.was_repeated)
+            import->doubt = cli_keys_old_values;
+        else if (has_old_values && attempt > 1)
+            import->doubt = "slots have moved in the source cluster, so some keys may not have "
+                            "been overwritten";
         total->written += keys.written;
         total->bytes += keys.bytes;
         total->refused = keys.refused;
@@ -344,6 +353,13 @@ static int import_report(struct import *import, const struct cli_keys *total)
     if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
     cli_set(cli, "refused", json_integer(total->refused.count));
+    if (import->failure[0] == '\0' && import->doubt != NULL) {
+        operation_file_undone(cli->file); /* `resume` would skip their old values, and succeed */
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s\nto overwrite all keys again, including those that clients have changed since, "
+            "repeat the import with --replace",
+            import->doubt);
+    }
     if (import->failure[0] == '\0' && total->refused.count > 0) {
         if (import->replace) /* `resume` would skip their old values, and succeed */
             operation_file_undone(cli->file);

@@ -69,6 +69,7 @@ struct import {
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct cli_functions functions;
     struct error refusal;   /* names the libraries that were refused; empty: none */
+    const char *doubt;      /* why keys may have their old values despite --replace; or NULL */
     bool functions_refused; /* the source has refused to list them, and that was reported */
     bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */

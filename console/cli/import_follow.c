@@ -399,6 +399,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
         follow->reads_input && isatty(STDIN_FILENO) ? "press Enter" : "send SIGUSR1 to slotctl");
     follow->refused_before = total->refused.count;
     cli_keys_init(&keys, cli, true);
+    keys.is_sole_writer = true;
     keys.room = &follow->import->room;
     if (!cli_keys_write_all(&keys, follow_write, follow))
         import_keep_failure(follow->import, keys.failure);

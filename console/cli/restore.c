@@ -160,7 +160,8 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
     if (ok && len <= restore->largest) {
-        keys->replace = restore_may_replace(restore, database, &record.key, &payload);
+        keys->replace =
+            keys->only == NULL && restore_may_replace(restore, database, &record.key, &payload);
         cli_keys_write(keys, database, record.key.name, &payload,
             &(struct cli_key_times){
                 .expiry = record.key.expiry == RDB_NO_EXPIRY ? 0 : record.key.expiry,
@@ -330,6 +331,8 @@ static int restore_write(void *context)
     cli_keys_write_all(&keys, restore_write_data, restore);
     if (restore->begun > 0)
         restore_find_unsure_primary(restore);
+    if (restore->replace && keys.was_repeated && restore->there.existing.count > 0)
+        error_set(&restore->unsure, "%s", cli_keys_old_values);
     return restore_report(restore, &keys);
 }
 

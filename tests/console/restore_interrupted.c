@@ -343,6 +343,36 @@ Test(console_restore_interrupted, import_loads_functions_again_after_a_restart)
     node_expect(first, "1", "FCALL version 0");
 }
 
+/* The first primary receives its key, a client changes it, and the replica takes over while the
+ * second primary holds the command up. */
+Test(console_restore_interrupted, no_key_is_overwritten_again_after_a_failover, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", at_once);
+    struct node *source = node_start(""), *second = cluster->nodes[1];
+    struct node *shard[] = { cluster->nodes[0], cluster_replica_of(cluster, cluster->nodes[0]) };
+    const char *commands[] = { scratch_printf("restore %s", node_path(source, "dump.rdb")),
+        scratch_printf("import %s", node_address(source)) };
+    node_expect(source, "OK", "MSET b saved a saved"); /* slots 3300 and 15495 */
+    node_expect(source, "OK", "SAVE");
+    for (int i = 0, status; i < 2; i++) {
+        slotctl_wait_clean(cluster);
+        node_expect(shard[i], "OK", "SET b old");
+        node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+        pid_t pid = slotctl_start(scratch_path("output"),
+            scratch_printf("-p %d --yes %s --replace", node_port(second), commands[i]));
+        wait_until(30000, strcmp(node_text(shard[i], "GET b"), "saved") == 0);
+        node_expect(shard[i], "OK", "SET b newer");
+        wait_until(20000, node_in_sync(shard[!i], shard[i]));
+        node_expect(shard[!i], "OK", "CLUSTER FAILOVER TAKEOVER");
+        wait_until(20000, node_has_role(shard[i], "slave") && cluster_agrees_on_owners(cluster));
+        node_expect(second, "OK", "CLIENT UNPAUSE");
+        waitpid(pid, &status, 0);
+        const char *output = file_read(scratch_path("output"), NULL);
+        cr_expect(status != 0 && strstr(output, "may have their old values") != NULL, "%s", output);
+        node_expect(shard[!i], "newer", "GET b");
+    }
+}
+
 /* The first primary receives its keys, and restarts empty with this configuration and little memory
  * while the second holds the restore up. So only the repeated writes can fail. */
 static void expect_failure_in_repeat(const char *config, const char *text)
