@@ -123,8 +123,15 @@ static bool plan_reshard_choose_ranges(struct reshard *reshard, struct error *er
     bool any_source = reshard->request->from_count == 0;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = reshard->model->slots[s].owner;
-        if (!slot_set_has(reshard->request->ranges, s) || slot_set_has(&reshard->resumed, s) ||
-            (owner == reshard->to && !open_slots_has(reshard->model, s)))
+        if (!slot_set_has(reshard->request->ranges, s) || slot_set_has(&reshard->resumed, s))
+            continue;
+        bool has_arrived = owner == reshard->to && !open_slots_has(reshard->model, s);
+        if (has_arrived && reshard->model->slots[s].denied)
+            return error_set(error,
+                "the target no longer claims slot %u, so its keys may be lost; slotctl check "
+                "shows how to repair this",
+                s);
+        if (has_arrived)
             continue;
         if (!plan_reshard_check_slot(reshard, s, error))
             return false;

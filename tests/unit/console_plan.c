@@ -158,6 +158,17 @@ Test(console_plan, reshard_takes_slots_from_all_others_in_proportion)
     cr_assert_eq(target->slots_after, 6462);
 }
 
+Test(console_plan, reshard_does_not_skip_a_slot_that_the_target_has_lost)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct slot_set ranges = { { 0 } };
+    slot_set_add(&ranges, 16000);
+    model->slots[16000].denied = true;
+    struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
+    expect_plan_refused(
+        plan_reshard(model, &request, &plan, &error), &error, "no longer claims slot 16000");
+}
+
 Test(console_plan, reshard_moves_the_given_ranges)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
