@@ -64,6 +64,8 @@ struct moving_slot {
     unsigned old_views;  /* that have arrived too late */
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
     unsigned keys_found; /* how often the source still had keys when the slot was closed */
+    int listener;        /* the node that step_gossip_await is waiting for */
+    int64_t taken_at;    /* client_now() when that wait began */
     unsigned unanswered; /* other primaries that haven't answered yet */
     struct event *timer; /* calls next */
     void (*next)(struct moving_slot *slot);
@@ -323,6 +325,12 @@ void step_roles_check_run_id(struct operation *operation, int node, struct bytes
  * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
 bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
 
+/* --- step_move_gossip.c --- */
+
+/* The target has taken the slot. Calls step_move_slot_announce when the other primaries may be told
+ * of that, perhaps before it returns. */
+void step_gossip_await(struct moving_slot *slot);
+
 /* --- step_move_conflict.c --- */
 
 /* Looks at the keys of slot->argv, a MIGRATE that failed because the target has some of them. Then
@@ -390,6 +398,8 @@ void step_move_slot_continue(struct moving_slot *slot);
 void step_move_slot_close(struct moving_slot *slot);
 /* The part of step_move_slot_close that follows the check for other moves. */
 void step_move_slot_take(struct moving_slot *slot);
+/* Tells the other primaries that the target is the owner, and ends the slot. */
+void step_move_slot_announce(struct moving_slot *slot);
 
 /* The limit of one ordinary request. */
 int64_t step_move_request_ms(const struct operation *operation);

@@ -580,7 +580,7 @@ static void step_slot_on_told(
     step_slot_primary_told(context);
 }
 
-static void step_slot_tell_primaries(struct moving_slot *slot)
+void step_move_slot_announce(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
     const struct step_move *move = operation->move;
@@ -616,7 +616,7 @@ static void step_slot_on_taken(
     if (reply == NULL)
         operation->move->roles.known_at = 0;
     if (reply_is_ok(reply))
-        step_slot_tell_primaries(slot);
+        step_gossip_await(slot);
     else if (reply == NULL)
         step_slot_take_later(slot, error);
     else

@@ -482,10 +482,11 @@ Test(console_takeover, shards_keep_their_letters)
     slotctl("-p %d check", node_port(heir));
     cr_expect_not(slotctl_printed("\nwarning: "), "one failure is one warning: %s", slotctl_output);
 }
-static int64_t messages_received(struct node *node, const char *type)
+
+static int64_t messages(struct node *node, const char *counter)
 {
-    return info_number(node_text(node, "CLUSTER INFO"),
-        scratch_printf("cluster_stats_messages_%s_received", type));
+    return info_number(
+        node_text(node, "CLUSTER INFO"), scratch_printf("cluster_stats_messages_%s", counter));
 }
 
 /* The replica sees one message of its primary without the slot, as it does when two messages
@@ -501,9 +502,9 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     int64_t slot = node_integer(primary, "CLUSTER KEYSLOT k");
     node_expect(primary, "OK", "SET k v");
     node_expect(primary, "OK", "CLUSTER DELSLOTS %d", (int)slot);
-    int64_t meets = messages_received(replica, "meet");
+    int64_t meets = messages(replica, "meet_received");
     node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(replica));
-    wait_until(20000, messages_received(replica, "meet") > meets);
+    wait_until(20000, messages(replica, "meet_received") > meets);
     node_expect(primary, "OK", "CLUSTER ADDSLOTS %d", (int)slot);
     slotctl_wait_clean(cluster);
     const char *path = node_path(primary, "nodes.conf"), *before = file_read(path, NULL);
@@ -515,6 +516,35 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     wait_until(20000, node_has_role(primary, "slave"));
     cr_assert_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
     node_expect(replica, "v", "GET k");
+}
+
+/* The former source gets the last slot back, and then reads a message in which the target still
+ * claims it. About one move in four used to leave a mark. See step_move_gossip.c. */
+Test(console_takeover, a_move_leaves_no_slot_marked_as_unclaimed_on_redis, LONG_TEST)
+{
+    enum { ROUNDS = 12, SLOTS = 30 };
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct client *client = node_client(source);
+    const char *source_id = node_id(source), *target_id = node_id(target);
+    for (int slot = SLOTS - 1; slot < ROUNDS * SLOTS; slot += SLOTS) {
+        cr_assert_eq(slotctl("-p %d --yes reshard --to %s --range %d-%d", node_port(source),
+                         target_id, slot - SLOTS + 1, slot),
+            0, "%s", slotctl_output);
+        int64_t sent = messages(target, "meet_sent"), received = messages(source, "meet_received");
+        node_pause(source);
+        node_expect(target, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(source));
+        wait_until(20000, messages(target, "meet_sent") > sent);
+        client_queue(client, "CLUSTER SETSLOT %d IMPORTING %s", slot, target_id);
+        client_queue(client, "CLUSTER SETSLOT %d NODE %s", slot, source_id);
+        client_flush(client);
+        node_resume(source);
+        client_expect_success(client, 2);
+        wait_until(20000, messages(source, "meet_received") > received &&
+                              strstr(node_text(target, "CLUSTER NODES"), "handshake") == NULL);
+        cr_assert_eq(cluster_owner_of_slot(cluster, (unsigned)slot), source);
+    }
 }
 
 /* The primary dies, and its replica takes over without the slot. */
