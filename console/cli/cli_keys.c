@@ -543,7 +543,6 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     struct cli_keys again;
     struct format count;
     cli_keys_init(&again, keys->cli, keys->replace && keys->is_sole_writer);
-    keys->was_repeated = true;
     again.only = slots;
     again.room = keys->room;
     again.interrupt = keys->interrupt;
@@ -551,11 +550,15 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
     cli_keys_add_refused(keys, &again);
+    keys->may_have_old_values |= again.existing.count > 0;
+    if (again.written > 0 || again.existing.count > 0)
+        cli_print(keys->cli, "a primary was restarted or replaced in the meantime\n");
     if (again.written > 0)
-        cli_print(keys->cli,
-            "a primary was restarted or replaced in the meantime: %s written again, even if "
-            "clients had deleted them\n",
+        cli_print(keys->cli, "  %s written again, even if clients had deleted them\n",
             format_keys(&count, again.written));
+    if (again.existing.count > 0)
+        cli_print(keys->cli, "  %s left as they are, even if that node has older values\n",
+            format_keys(&count, again.existing.count));
 }
 
 bool cli_keys_write_all(

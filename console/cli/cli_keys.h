@@ -32,7 +32,7 @@ struct cli_keys {
     struct cli *cli;
     bool replace;                 /* overwrite existing keys; may change */
     bool is_sole_writer;          /* no clients write, so `replace` also applies to a repeat */
-    bool was_repeated;            /* see cli_keys_write_all */
+    bool may_have_old_values;     /* a repeat has skipped existing keys; see cli_keys_write_all */
     int64_t written, bytes;       /* bytes of their values */
     struct cli_key_list existing; /* that exist and were not overwritten */
     struct cli_key_list refused;  /* whose values a node doesn't accept */

@@ -203,7 +203,7 @@ static bool import_has_moved(struct import *import)
  * clients may be using this cluster, so no key is overwritten twice. */
 static void import_copy_attempts(struct import *import, struct cli_keys *total)
 {
-    bool has_old_values = import->replace && !import->follow && import->cli->model->keys > 0;
+    bool had_keys = import->cli->model->keys > 0;
     for (int attempt = 1;; attempt++) {
         struct cli_keys keys;
         cli_keys_init(&keys, import->cli, import->replace && (attempt == 1 || import->follow));
@@ -211,9 +211,9 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
         keys.room = &import->room;
         if (!cli_keys_write_all(&keys, import_copy_sources, import))
             import_keep_failure(import, keys.failure);
-        if (has_old_values && keys.was_repeated)
+        if (import->replace && keys.may_have_old_values)
             import->doubt = cli_keys_old_values;
-        else if (has_old_values && attempt > 1)
+        else if (import->replace && !keys.replace && had_keys)
             import->doubt = "slots have moved in the source cluster, so some keys may not have "
                             "been overwritten";
         total->written += keys.written;

@@ -331,7 +331,7 @@ static int restore_write(void *context)
     cli_keys_write_all(&keys, restore_write_data, restore);
     if (restore->begun > 0)
         restore_find_unsure_primary(restore);
-    if (restore->replace && keys.was_repeated && restore->there.existing.count > 0)
+    if (restore->replace && keys.may_have_old_values)
         error_set(&restore->unsure, "%s", cli_keys_old_values);
     return restore_report(restore, &keys);
 }

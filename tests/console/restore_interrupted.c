@@ -356,7 +356,6 @@ Test(console_restore_interrupted, no_key_is_overwritten_again_after_a_failover, 
     node_expect(source, "OK", "SAVE");
     for (int i = 0, status; i < 2; i++) {
         slotctl_wait_clean(cluster);
-        node_expect(shard[i], "OK", "SET b old");
         node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
         pid_t pid = slotctl_start(scratch_path("output"),
             scratch_printf("-p %d --yes %s --replace", node_port(second), commands[i]));
