@@ -162,8 +162,9 @@ static void findings_find_last_copy(
         /* Expired keys advance the offset as writes do, so only the user knows which is worse. */
         if (primary->figures.keys > 0) {
             text_print(instead, sizeof instead,
-                " --accept-loss. This undoes changes to existing keys since the primary started %s "
-                "ago. If those matter more than the changes that it has lost, instead run SAVE on "
+                " --accept-loss. This deletes keys that clients create after the backup, and "
+                "undoes changes to existing keys since the primary started %s ago. If those matter "
+                "more than the changes that it has lost, instead run SAVE on "
                 "%s, add the "
                 "keys of its RDB file with slotctl restore FILE --missing, and restart it",
                 format_duration(&uptime, primary->figures.uptime * 1000), finding->name);

@@ -194,7 +194,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         plan->steps[0].peer_empty =
-            !accepts_loss && !plan->steps[0].peer_lost && model->nodes[primary]->figures.keys == 0;
+            !plan->steps[0].peer_lost && model->nodes[primary]->figures.keys == 0;
         if (recovery.other_count > 0)
             plan_note(plan, "first %s",
                 recovery_backup_describe(model, recovery.others, recovery.other_count).text);
