@@ -28,6 +28,12 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
                 "shows how to finish the move",
                 s);
         }
+        if (model->slots[s].denied) {
+            return error_set(error,
+                "no node claims slot %u, so its keys may be lost; slotctl check shows how to "
+                "repair this",
+                s);
+        }
         if (model_node_is_lost(model->nodes[owner])) {
             return error_set(error, "slot %u belongs to %s, which doesn't answer", s,
                 model_node_name(model, owner, name, sizeof name));

@@ -71,6 +71,13 @@ Test(console_rebalance, even_cluster_stays_as_it_is)
     expect_plan_summary(&plan, "nothing to do: the slots are already balanced");
 }
 
+Test(console_rebalance, a_slot_that_its_owner_has_lost_is_reported)
+{
+    new_cluster("0-5460", "10923-16383");
+    model->slots[7].denied = true;
+    expect_plan_refused(rebalance(NULL, NULL, NULL), &error, "no node claims slot 7");
+}
+
 Test(console_rebalance, small_differences_are_left_alone)
 {
     new_cluster("0-5400", "5401-5460 10923-16383"); /* 1.1 % below and above */
