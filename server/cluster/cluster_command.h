@@ -67,7 +67,8 @@ enum cluster_setslot {
  * error first. */
 bool cluster_may_set_slot(const struct cluster *cluster, struct error *error);
 /* An empty error: try again later. A long script holds the slot and may write to it, or this node
- * is waiting for its lease, for the end of a manual failover or, after its start, for a replica. */
+ * is waiting for its lease, for the end of a manual failover, for the target of another move or,
+ * after its start, for a replica. */
 bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setslot action,
     struct bytes id, int64_t now, struct error *error);
 

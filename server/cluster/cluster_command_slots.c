@@ -137,9 +137,9 @@ static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node 
     node_role_become_replica(cluster, node);
 }
 
-static bool cluster_may_end_import(const struct cluster *cluster, struct error *error)
+static bool cluster_may_end_import(struct cluster *cluster, unsigned slot, struct error *error)
 {
-    if (ownership_may_end_import(cluster))
+    if (ownership_may_end_import(cluster, slot))
         return true;
     if (cluster->lease.lost == 0 || !lease_is_long_lost(cluster))
         return error_set(error, "%s", "");
@@ -156,7 +156,7 @@ static bool cluster_setslot_node(const struct setslot *set)
         return false;
     bool was_mine = cluster->slots.owner[set->slot] == myself;
     bool was_importing = cluster->slots.importing_from[set->slot] != NULL;
-    if (node == myself && was_importing && !cluster_may_end_import(cluster, set->error))
+    if (node == myself && was_importing && !cluster_may_end_import(cluster, set->slot, set->error))
         return false;
     size_t keys = cluster->host.count_keys(cluster->host.context, set->slot);
     if (was_mine && node != myself && keys == CLUSTER_KEYS_UNKNOWN)

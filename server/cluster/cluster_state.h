@@ -37,6 +37,7 @@ struct cluster {
     struct withdrawal withdrawal;
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
+    uint64_t announced_epoch;  /* that this node intends to take: see epoch.c; 0: none */
     uint64_t skipped_epoch;    /* the current epoch after the last skip: see handover.c */
     int64_t skipped_time;      /* when that was; 0: never */
     uint64_t gossip_serial;    /* of the last message with gossip */

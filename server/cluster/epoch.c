@@ -23,7 +23,12 @@
  * new epoch.
  *
  * A primary without a lease does not resolve a collision yet. It may have been replaced, or have
- * lost slots, and a new epoch would bring its old claims back. */
+ * lost slots, and a new epoch would bring its old claims back.
+ *
+ * A new epoch also renews the claim to a slot that the target of a move has just taken. Redis and
+ * Valkey would give that slot back, and delete its keys. So while slots move to such a node, a new
+ * epoch is first announced as the current epoch only. The target's answer lists the slots that it
+ * has taken so far, and it takes any later ones with a higher epoch. */
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"
@@ -142,15 +147,82 @@ bool epoch_bump(struct cluster *cluster)
     return true;
 }
 
+/* --- while slots move to Redis or Valkey --- */
+
+static bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
+{
+    enum link_peer peer = link_get_peer(node);
+    return (peer == LINK_PEER_OTHER || peer == LINK_PEER_POSSIBLE) &&
+           !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+           (node->migrating_count > 0 ||
+               (node->migrated_time != 0 &&
+                   cluster->now - node->migrated_time < cluster->config.node_timeout));
+}
+
+static bool epoch_has_foreign_target(const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        if (epoch_is_foreign_target(cluster, cluster->nodes.items[i]))
+            return true;
+    return false;
+}
+
+static bool epoch_is_taken(const struct cluster *cluster, uint64_t epoch)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        if (cluster->nodes.items[i]->config_epoch == epoch)
+            return true;
+    return false;
+}
+
+bool epoch_prepare(struct cluster *cluster, uint64_t rival)
+{
+    bool is_ready = true;
+    if (cluster->myself->config_epoch > rival || !epoch_has_foreign_target(cluster))
+        return true;
+    if (cluster->announced_epoch <= rival || epoch_is_taken(cluster, cluster->announced_epoch) ||
+        cluster->announced_epoch > cluster->current_epoch /* after CLUSTER RESET HARD */) {
+        cluster->announced_epoch = cluster->current_epoch = epoch_for_claim(cluster);
+        cluster_changed_saved(cluster);
+    }
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (!epoch_is_foreign_target(cluster, node) ||
+            node->answered_epoch >= cluster->announced_epoch)
+            continue;
+        is_ready = false;
+        if (link_is_up(node) && node->ping_sent == 0)
+            outgoing_ping(cluster, node->link, MESSAGE_PING);
+    }
+    return is_ready;
+}
+
+bool epoch_outrank(struct cluster *cluster, uint64_t rival)
+{
+    if (!epoch_has_foreign_target(cluster))
+        return epoch_bump(cluster);
+    if (cluster->myself->config_epoch > rival)
+        return false;
+    cluster->myself->config_epoch = cluster->announced_epoch;
+    cluster_changed_synced(cluster);
+    return true;
+}
+
+/* --- collisions --- */
+
 void epoch_resolve_collision(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message)
 {
     struct cluster_node *myself = cluster->myself;
     if (!node_is_primary(sender) || !node_is_primary(myself) ||
         message->config_epoch != myself->config_epoch ||
-        memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0 || !lease_is_held(cluster))
+        memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0 || !lease_is_held(cluster) ||
+        !epoch_prepare(cluster, myself->config_epoch))
         return;
-    epoch_claim_new(cluster);
+    if (epoch_has_foreign_target(cluster))
+        epoch_outrank(cluster, myself->config_epoch);
+    else
+        epoch_claim_new(cluster);
     cluster_log(cluster, LOG_VERBOSE,
         "WARNING: configEpoch collision with node %s. configEpoch set to %" PRIu64,
         node_label(sender).text, myself->config_epoch);

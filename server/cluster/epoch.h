@@ -27,6 +27,13 @@ void epoch_take_new(struct cluster *cluster);
  * false. */
 bool epoch_bump(struct cluster *cluster);
 
+/* Whether this node can take a config epoch above `rival` now, without taking back a slot that it
+ * has just given to Redis or Valkey. If not, these nodes are pinged: ask again later. */
+bool epoch_prepare(struct cluster *cluster, uint64_t rival);
+/* After epoch_prepare() has returned true: as epoch_bump(), but while slots move to such a node,
+ * the config epoch is only certain to be above `rival`. */
+bool epoch_outrank(struct cluster *cluster, uint64_t rival);
+
 /* Two primaries have one config epoch: the one with the smaller ID takes a new one. */
 void epoch_resolve_collision(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);

@@ -46,22 +46,25 @@ struct cluster_node {
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
     uint64_t claimed_epoch;    /* the config epoch in its last PING or PONG as a primary; 0: none */
     uint64_t current_epoch;    /* in its last message; 0: none since the start */
+    uint64_t answered_epoch;   /* the same, in the last message whose claims were applied */
     struct slot_set slots;     /* that it owns; changed by ownership.c only */
     unsigned slot_count;
-    struct slot_set taken; /* that this node has imported from it, and that it may still claim */
-    int64_t taken_time;    /* when the last of them was imported */
-    uint64_t taken_until;  /* its claims to them don't count below this epoch: see handover.c */
-    int64_t defended_time; /* when this node last took a new epoch to keep them */
-    int64_t disputed_time; /* when it last claimed a slot of this node, with too old an epoch */
-    uint64_t offset;       /* replication offset in its last message */
-    int64_t offset_time;   /* when that arrived; 0: there was none since the start */
-    int64_t created;       /* when it was added to the table */
-    int64_t ping_sent;     /* time of the PING that waits for its PONG; 0: none */
-    int64_t pong_received; /* time of the last PONG, or of another sign of life */
-    int64_t data_received; /* time of the last message of any type */
-    int64_t fail_time;     /* when it was flagged FAIL */
-    int64_t voted_time;    /* when this node last voted for one of its replicas */
-    uint64_t voted_epoch;  /* in which election that was */
+    unsigned migrating_count; /* slots that are migrating to it from this node's shard */
+    int64_t migrated_time;    /* when the last such migration ended; 0: never */
+    struct slot_set taken;    /* that this node has imported from it, and that it may still claim */
+    int64_t taken_time;       /* when the last of them was imported */
+    uint64_t taken_until;     /* its claims to them don't count below this epoch: see handover.c */
+    int64_t defended_time;    /* when this node last took a new epoch to keep them */
+    int64_t disputed_time;    /* when it last claimed a slot of this node, with too old an epoch */
+    uint64_t offset;          /* replication offset in its last message */
+    int64_t offset_time;      /* when that arrived; 0: there was none since the start */
+    int64_t created;          /* when it was added to the table */
+    int64_t ping_sent;        /* time of the PING that waits for its PONG; 0: none */
+    int64_t pong_received;    /* time of the last PONG, or of another sign of life */
+    int64_t data_received;    /* time of the last message of any type */
+    int64_t fail_time;        /* when it was flagged FAIL */
+    int64_t voted_time;       /* when this node last voted for one of its replicas */
+    uint64_t voted_epoch;     /* in which election that was */
     /* When the latest PING was sent that it has answered; 0: none. A replica of this node must also
      * have promised not to stand for election: see lease.c. */
     int64_t answered;

@@ -119,6 +119,13 @@ static void ownership_set_move(
 
 void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct cluster_node *to)
 {
+    struct cluster_node *before = cluster->slots.migrating_to[slot];
+    if (before != NULL) {
+        before->migrating_count--;
+        before->migrated_time = cluster->now;
+    }
+    if (to != NULL)
+        to->migrating_count++;
     ownership_set_move(cluster, &cluster->slots.migrating_to[slot], slot, to);
 }
 
@@ -217,7 +224,7 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     /* The claimer's keys are outdated, because clients have been writing here since the failover.
      * If the slot can't be taken now, the claimer's next message repeats the claim. */
     if (ownership_is_import_of_predecessor(cluster, claimer, epoch, slot)) {
-        if (ownership_may_end_import(cluster))
+        if (ownership_may_end_import(cluster, slot))
             ownership_end_import(cluster, slot);
         return;
     }
@@ -282,21 +289,28 @@ void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsig
     }
 }
 
+static uint64_t ownership_epoch_of(const struct cluster *cluster, unsigned slot)
+{
+    return cluster->slots.owner[slot] != NULL ? cluster->slots.owner[slot]->config_epoch : 0;
+}
+
 /* A new epoch counts for all slots of this node. Without a lease it may have been replaced, or have
  * restarted without its data, and would win them back from the replica that has the keys. In a
  * manual failover, the replica would be elected without the new slot. */
-bool ownership_may_end_import(const struct cluster *cluster)
+bool ownership_may_end_import(struct cluster *cluster, unsigned slot)
 {
     return cluster->manual_failover.replica == NULL &&
-           (lease_is_held(cluster) || cluster->myself->replica_count == 0);
+           (lease_is_held(cluster) || cluster->myself->replica_count == 0) &&
+           epoch_prepare(cluster, ownership_epoch_of(cluster, slot));
 }
 
 void ownership_end_import(struct cluster *cluster, unsigned slot)
 {
+    uint64_t rival = ownership_epoch_of(cluster, slot);
     ownership_taken(cluster, cluster->slots.owner[slot], slot);
     ownership_assign(cluster, slot, cluster->myself);
     ownership_set_importing(cluster, slot, NULL);
-    if (epoch_bump(cluster))
+    if (epoch_outrank(cluster, rival))
         cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
     outgoing_pong_to_all_soon(cluster);
 }
@@ -320,7 +334,8 @@ static bool ownership_was_taken_from(
  * node may have been replaced, and a new epoch would undo that election. */
 static void ownership_defend(struct cluster *cluster, uint64_t epoch)
 {
-    if (epoch > cluster->myself->config_epoch && lease_is_held(cluster) && epoch_bump(cluster))
+    if (epoch > cluster->myself->config_epoch && lease_is_held(cluster) &&
+        epoch_prepare(cluster, epoch) && epoch_outrank(cluster, epoch))
         outgoing_pong_to_all_soon(cluster);
 }
 

@@ -91,9 +91,9 @@ void ownership_tick(struct cluster *cluster);
  * losing keys: it has none, and none are on their way to it. */
 bool ownership_may_leave_shard(const struct cluster *cluster);
 
-/* Whether this node may take a slot that it imports now. */
-bool ownership_may_end_import(const struct cluster *cluster);
-/* Takes the slot, with a new config epoch so that all nodes accept that. */
+/* Whether this node may take a slot that it imports now. May send PINGs: see epoch_prepare(). */
+bool ownership_may_end_import(struct cluster *cluster, unsigned slot);
+/* Then takes the slot, with a new config epoch so that all nodes accept that. */
 void ownership_end_import(struct cluster *cluster, unsigned slot);
 
 #endif

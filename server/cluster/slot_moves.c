@@ -110,7 +110,7 @@ static void slot_moves_read(
     char kind = item.data[digits++];
     if (kind == '=' && node_is_primary(cluster->myself) &&
         cluster->slots.importing_from[slot] == sender && cluster->slots.owner[slot] == sender &&
-        ownership_may_end_import(cluster))
+        ownership_may_end_import(cluster, slot))
         ownership_end_import(cluster, slot);
     if (kind == '=' || !from_primary)
         return;

@@ -180,6 +180,29 @@ Test(mixed, redis_cli_moves_slots_between_both, VARIANT_TEST)
     writer_free(writer);
 }
 
+/* slotd gives slots to redis-server while it receives others. Each redis-cli has passed its check
+ * for open slots before the other begins. */
+Test(mixed, two_redis_cli_at_once_lose_no_keys, VARIANT_TEST)
+{
+    enum { KEYS = 30000 };
+    struct cluster *cluster = cluster_start_mixed(04, 3, 0, "cluster-node-timeout 5000\n");
+    const char *output, *reshards[2];
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 2; i++)
+        reshards[i] = scratch_printf(
+            "(until [ $(grep -l yes/no out0 out1 | wc -l) = 2 ]; do sleep 0.01; done; echo yes) | "
+            "redis-cli --cluster reshard %s --cluster-from %s --cluster-to %s --cluster-slots 300 "
+            ">out%d",
+            node_address(cluster->nodes[0]), node_id(cluster->nodes[i]),
+            node_id(cluster->nodes[i + 1]), i);
+    int status = shell_run(100000, &output, "cd %s; touch out0 out1; %s & %s && wait $!",
+        scratch_folder(), reshards[0], reshards[1]);
+    cr_expect_eq(status, 0, "%s", output);
+    cr_assert_eq(cluster_count_keys(cluster), KEYS);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
 /* One node of each kind is killed and comes back. */
 Test(mixed, both_notice_failed_nodes, VARIANT_TEST)
 {
