@@ -87,8 +87,10 @@ struct move_crossing {
     uint64_t stale;      /* the same for slots whose move was abandoned */
     int64_t changed_at;  /* when `last` changed */
     bool told;
-    int64_t clear_at; /* start of a check that found nothing; 0: never */
-    int64_t since;    /* of the wait; 0: there is none */
+    uint64_t source_epoch; /* as the target last reported it; 0: it hasn't yet */
+    bool has_new_epoch;    /* that has changed since the last check that found nothing */
+    int64_t clear_at;      /* start of a check that found nothing; 0: never */
+    int64_t since;         /* of the wait; 0: there is none */
     int64_t asked_at;
     struct event *timer;
 };
@@ -284,6 +286,9 @@ void step_crossing_begin(struct operation *operation);
 void step_crossing_repeat(struct operation *operation);
 /* Calls `next` if that still holds; otherwise waits, or closes the slot and starts over. */
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
+/* Whether the source has a new config epoch in this view of the target, as after receiving a slot.
+ * If so, the next step_crossing_pass checks again. */
+bool step_crossing_has_new_epoch(struct operation *operation, const struct model_view *view);
 void step_crossing_free(struct move_crossing *crossing);
 
 /* --- step_move_replicas.c --- */

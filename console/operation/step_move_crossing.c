@@ -10,8 +10,9 @@
  * check. So the check is repeated when the target is importing the first slot: then other tools
  * refuse to begin, or are seen, and the slot can still be closed. It is repeated again when the
  * source is migrating that slot, and from then on before a slot is opened or gets its new owner, if
- * the last one is older than FRESH_MS. A tool that moves one slot after the other has none open in
- * between; then its last command shows it.
+ * the last one is older than FRESH_MS or the source has a new epoch. A tool that moves one slot
+ * after the other has none open in between; then its last command shows it. A tool that had passed
+ * its own check earlier, and waited at a prompt, can still cost the slots that are being closed.
  *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
  * for any other slotctl that moves slots of its nodes.
@@ -98,7 +99,7 @@ static void step_crossing_is_clear(struct operation *operation)
     struct move_crossing *crossing = &operation->move->crossing;
     bool first = !crossing->entered, any_open = operation->move->busy > 0;
     crossing->entered = true;
-    crossing->resting = crossing->told = false;
+    crossing->resting = crossing->told = crossing->has_new_epoch = false;
     crossing->since = crossing->changed_at = 0;
     if (any_open) {
         crossing->clear_at = crossing->asked_at;
@@ -364,8 +365,8 @@ static void step_crossing_on_nodes(
         }
         model_view_free(&view);
     }
-    if (!crossing->target_hangs &&
-        (crossing->open[end] || !crossing->begun || crossing->since != 0))
+    if (!crossing->target_hangs && (crossing->open[end] || !crossing->begun ||
+                                       crossing->since != 0 || crossing->has_new_epoch))
         step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_crossing_limit(operation, node), step_crossing_on_clients, NULL, list, 2);
     else
@@ -398,6 +399,20 @@ void step_crossing_repeat(struct operation *operation)
 {
     operation->move->crossing.resting = true; /* no batch begins meanwhile */
     step_crossing_look(operation);
+}
+
+bool step_crossing_has_new_epoch(struct operation *operation, const struct model_view *view)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    const struct model_view_line *line =
+        model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
+    uint64_t epoch = line != NULL ? line->node->config_epoch : crossing->source_epoch;
+    if (crossing->source_epoch != 0 && epoch > crossing->source_epoch) {
+        crossing->has_new_epoch = true;
+        crossing->clear_at = 0;
+    }
+    crossing->source_epoch = epoch;
+    return crossing->has_new_epoch;
 }
 
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot))

@@ -664,11 +664,14 @@ static void step_slot_on_target_view(
     }
     step_roles_check_view(operation, &view);
     bool is_expected = step_slot_is_expected(slot, &view);
+    bool may_cross = step_crossing_has_new_epoch(operation, &view);
     model_view_free(&view);
     if (move->roles.replaced)
         step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");
     else if (!is_expected)
         step_slot_abandon(slot);
+    else if (may_cross)
+        step_move_slot_close(slot);
     else if (client_wall_clock() - slot->viewed_at > VIEW_FRESH_MS &&
              ++slot->old_views < STEP_TRIES)
         step_move_slot_take(slot);
