@@ -38,6 +38,7 @@ struct cluster {
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
     uint64_t announced_epoch;  /* that this node intends to take: see epoch.c; 0: none */
+    int64_t announced_time;    /* when it became the current epoch */
     uint64_t skipped_epoch;    /* the current epoch after the last skip: see handover.c */
     int64_t skipped_time;      /* when that was; 0: never */
     uint64_t gossip_serial;    /* of the last message with gossip */

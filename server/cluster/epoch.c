@@ -124,24 +124,35 @@ bool epoch_is_known(struct cluster *cluster, uint64_t epoch)
     return false;
 }
 
-static void epoch_claim_new(struct cluster *cluster)
+static void epoch_claim(struct cluster *cluster, uint64_t epoch)
 {
-    cluster->current_epoch = epoch_for_claim(cluster);
-    cluster->myself->config_epoch = cluster->current_epoch;
+    cluster->myself->config_epoch = epoch;
+    if (cluster->current_epoch < epoch)
+        cluster->current_epoch = epoch;
     cluster_changed_synced(cluster);
 }
 
-void epoch_take_new(struct cluster *cluster)
+static void epoch_log_new(struct cluster *cluster)
 {
-    epoch_claim_new(cluster);
     cluster_log(
         cluster, LOG_NOTICE, "New configEpoch set to %" PRIu64, cluster->myself->config_epoch);
 }
 
+void epoch_take_new(struct cluster *cluster)
+{
+    epoch_claim(cluster, epoch_for_claim(cluster));
+    epoch_log_new(cluster);
+}
+
+static bool epoch_is_highest(const struct cluster *cluster)
+{
+    uint64_t own = cluster->myself->config_epoch;
+    return own != 0 && own == epoch_highest(cluster);
+}
+
 bool epoch_bump(struct cluster *cluster)
 {
-    struct cluster_node *myself = cluster->myself;
-    if (myself->config_epoch != 0 && myself->config_epoch == epoch_highest(cluster))
+    if (epoch_is_highest(cluster))
         return false;
     epoch_take_new(cluster);
     return true;
@@ -167,28 +178,35 @@ static bool epoch_has_foreign_target(const struct cluster *cluster)
     return false;
 }
 
-static bool epoch_is_taken(const struct cluster *cluster, uint64_t epoch)
+/* Whether the announced epoch is still unused and recent, and above this node's and `rival`. */
+static bool epoch_is_announced(const struct cluster *cluster, uint64_t rival)
 {
+    enum { BEHIND_MAX = 16 };
+    uint64_t epoch = cluster->announced_epoch;
     for (size_t i = 0; i < cluster->nodes.count; i++)
         if (cluster->nodes.items[i]->config_epoch == epoch)
-            return true;
-    return false;
+            return false;
+    return epoch > rival && epoch > cluster->myself->config_epoch &&
+           epoch <= cluster->current_epoch && epoch + BEHIND_MAX > cluster->current_epoch;
+}
+
+bool epoch_must_rise(const struct cluster *cluster, uint64_t rival)
+{
+    return epoch_has_foreign_target(cluster) ? cluster->myself->config_epoch <= rival
+                                             : !epoch_is_highest(cluster);
 }
 
 bool epoch_prepare(struct cluster *cluster, uint64_t rival)
 {
     bool is_ready = true;
-    if (cluster->myself->config_epoch > rival || !epoch_has_foreign_target(cluster))
-        return true;
-    if (cluster->announced_epoch <= rival || epoch_is_taken(cluster, cluster->announced_epoch) ||
-        cluster->announced_epoch > cluster->current_epoch /* after CLUSTER RESET HARD */) {
+    if (epoch_has_foreign_target(cluster) && !epoch_is_announced(cluster, rival)) {
         cluster->announced_epoch = cluster->current_epoch = epoch_for_claim(cluster);
+        cluster->announced_time = cluster->now;
         cluster_changed_saved(cluster);
     }
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (!epoch_is_foreign_target(cluster, node) ||
-            node->answered_epoch >= cluster->announced_epoch)
+        if (!epoch_is_foreign_target(cluster, node) || node->answered > cluster->announced_time)
             continue;
         is_ready = false;
         if (link_is_up(node) && node->ping_sent == 0)
@@ -197,15 +215,16 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival)
     return is_ready;
 }
 
-bool epoch_outrank(struct cluster *cluster, uint64_t rival)
+static void epoch_claim_prepared(struct cluster *cluster)
 {
-    if (!epoch_has_foreign_target(cluster))
-        return epoch_bump(cluster);
-    if (cluster->myself->config_epoch > rival)
-        return false;
-    cluster->myself->config_epoch = cluster->announced_epoch;
-    cluster_changed_synced(cluster);
-    return true;
+    epoch_claim(cluster,
+        epoch_has_foreign_target(cluster) ? cluster->announced_epoch : epoch_for_claim(cluster));
+}
+
+void epoch_take_prepared(struct cluster *cluster)
+{
+    epoch_claim_prepared(cluster);
+    epoch_log_new(cluster);
 }
 
 /* --- collisions --- */
@@ -219,10 +238,7 @@ void epoch_resolve_collision(
         memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0 || !lease_is_held(cluster) ||
         !epoch_prepare(cluster, myself->config_epoch))
         return;
-    if (epoch_has_foreign_target(cluster))
-        epoch_outrank(cluster, myself->config_epoch);
-    else
-        epoch_claim_new(cluster);
+    epoch_claim_prepared(cluster);
     cluster_log(cluster, LOG_VERBOSE,
         "WARNING: configEpoch collision with node %s. configEpoch set to %" PRIu64,
         node_label(sender).text, myself->config_epoch);
@@ -234,10 +250,10 @@ void epoch_resolve_tie(
     struct cluster_node *myself = cluster->myself;
     if (!node_is_primary(myself) || message->node_epoch != myself->config_epoch ||
         !slot_set_overlaps(message->node_slots, &myself->slots) || link_is_up(node) ||
-        !lease_is_held(cluster))
+        !lease_is_held(cluster) || !epoch_prepare(cluster, myself->config_epoch))
         return;
     cluster_log(cluster, LOG_NOTICE,
         "configEpoch collision with node %s, which has left the cluster", node_label(node).text);
-    epoch_take_new(cluster);
+    epoch_take_prepared(cluster);
     outgoing_pong_to_all_soon(cluster);
 }

@@ -27,12 +27,14 @@ void epoch_take_new(struct cluster *cluster);
  * false. */
 bool epoch_bump(struct cluster *cluster);
 
-/* Whether this node can take a config epoch above `rival` now, without taking back a slot that it
- * has just given to Redis or Valkey. If not, these nodes are pinged: ask again later. */
+/* These take a new config epoch without taking back a slot that this node has just given to Redis
+ * or Valkey. The epoch is above this node's and `rival`, a known one. Unless slots are moving to
+ * such a node, it is also the highest. */
+bool epoch_must_rise(
+    const struct cluster *cluster, uint64_t rival); /* false: the old one will do */
+/* False: those nodes have been pinged, so ask again later. */
 bool epoch_prepare(struct cluster *cluster, uint64_t rival);
-/* After epoch_prepare() has returned true: as epoch_bump(), but while slots move to such a node,
- * the config epoch is only certain to be above `rival`. */
-bool epoch_outrank(struct cluster *cluster, uint64_t rival);
+void epoch_take_prepared(struct cluster *cluster); /* in the input in which that returned true */
 
 /* Two primaries have one config epoch: the one with the smaller ID takes a new one. */
 void epoch_resolve_collision(

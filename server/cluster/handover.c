@@ -88,6 +88,7 @@ bool handover_grant(struct cluster *cluster, const struct node_id *target,
         return error_set(error, "Target node has failed or is no longer a primary");
     for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++) /* its next claim is a new one */
         node->taken.bits[i] &= (uint8_t)~slots->bits[i];
+    node->migrated_time = now;
     return true;
 }
 
@@ -116,7 +117,8 @@ enum handover_result handover_take(struct cluster *cluster, const struct node_id
     struct cluster_node *node = nodes_find(&cluster->nodes, source);
     if (!handover_check_take(cluster, node, slots, waited_ms, error))
         return HANDOVER_KEPT;
-    if (!epoch_is_known(cluster, cluster->myself->config_epoch))
+    if (!epoch_is_known(cluster, cluster->myself->config_epoch) ||
+        !epoch_prepare(cluster, node->config_epoch))
         return HANDOVER_UNKNOWN;
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned slot = first; slot <= last; slot++) {
@@ -124,7 +126,7 @@ enum handover_result handover_take(struct cluster *cluster, const struct node_id
             ownership_assign(cluster, slot, cluster->myself);
         }
     }
-    epoch_take_new(cluster);
+    epoch_take_prepared(cluster);
     node->taken_until = cluster->myself->config_epoch + SKIPPED_EPOCHS / 2;
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
@@ -210,9 +212,9 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
         return HANDOVER_LOST;
     int64_t over = granted + HANDOVER_TAKE_MS + MARGIN_MS;
     if (now <= over || !handover_is_declined(cluster, node, over) || !lease_is_held(cluster) ||
-        !handover_skip_epochs(cluster, over))
+        !handover_skip_epochs(cluster, over) || !epoch_prepare(cluster, cluster->skipped_epoch))
         return HANDOVER_UNKNOWN;
-    epoch_take_new(cluster);
+    epoch_take_prepared(cluster);
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
     return HANDOVER_KEPT;
@@ -261,7 +263,7 @@ static void handover_inherit(struct cluster *cluster, const struct slot_set *slo
             ownership_assign(cluster, slot, cluster->myself);
         }
     }
-    epoch_take_new(cluster);
+    epoch_take_prepared(cluster);
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
 }
@@ -300,7 +302,8 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
     if (!handover_is_left_behind(cluster, slots))
         *wait = (struct handover_wait){ .calm_since = wait->calm_since };
     else if (handover_source_knows_claim(cluster, source, wait) &&
-             epoch_is_known(cluster, cluster->myself->config_epoch))
+             epoch_is_known(cluster, cluster->myself->config_epoch) &&
+             epoch_prepare(cluster, epoch_highest_claim(cluster)))
         handover_inherit(cluster, slots);
     if (handover_owns_all(cluster, slots))
         return HANDOVER_TAKEN;

@@ -25,7 +25,7 @@ enum handover_result {
 
 /* On the target, which has all keys: takes the slots with a new config epoch. waited_ms: since it
  * asked the source for them. HANDOVER_KEPT: it refuses them, and has set `error`. HANDOVER_UNKNOWN:
- * the other nodes have yet to confirm its last epoch. */
+ * the other nodes have yet to confirm its last epoch, or its next. */
 enum handover_result handover_take(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error);
 

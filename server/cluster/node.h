@@ -46,11 +46,10 @@ struct cluster_node {
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
     uint64_t claimed_epoch;    /* the config epoch in its last PING or PONG as a primary; 0: none */
     uint64_t current_epoch;    /* in its last message; 0: none since the start */
-    uint64_t answered_epoch;   /* the same, in the last message whose claims were applied */
     struct slot_set slots;     /* that it owns; changed by ownership.c only */
     unsigned slot_count;
     unsigned migrating_count; /* slots that are migrating to it from this node's shard */
-    int64_t migrated_time;    /* when the last such migration ended; 0: never */
+    int64_t migrated_time;    /* when a slot was last given or granted to it; 0: never */
     struct slot_set taken;    /* that this node has imported from it, and that it may still claim */
     int64_t taken_time;       /* when the last of them was imported */
     uint64_t taken_until;     /* its claims to them don't count below this epoch: see handover.c */

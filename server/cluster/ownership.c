@@ -299,9 +299,10 @@ static uint64_t ownership_epoch_of(const struct cluster *cluster, unsigned slot)
  * manual failover, the replica would be elected without the new slot. */
 bool ownership_may_end_import(struct cluster *cluster, unsigned slot)
 {
+    uint64_t rival = ownership_epoch_of(cluster, slot);
     return cluster->manual_failover.replica == NULL &&
            (lease_is_held(cluster) || cluster->myself->replica_count == 0) &&
-           epoch_prepare(cluster, ownership_epoch_of(cluster, slot));
+           (!epoch_must_rise(cluster, rival) || epoch_prepare(cluster, rival));
 }
 
 void ownership_end_import(struct cluster *cluster, unsigned slot)
@@ -310,8 +311,10 @@ void ownership_end_import(struct cluster *cluster, unsigned slot)
     ownership_taken(cluster, cluster->slots.owner[slot], slot);
     ownership_assign(cluster, slot, cluster->myself);
     ownership_set_importing(cluster, slot, NULL);
-    if (epoch_outrank(cluster, rival))
+    if (epoch_must_rise(cluster, rival)) {
+        epoch_take_prepared(cluster);
         cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
+    }
     outgoing_pong_to_all_soon(cluster);
 }
 
@@ -334,9 +337,11 @@ static bool ownership_was_taken_from(
  * node may have been replaced, and a new epoch would undo that election. */
 static void ownership_defend(struct cluster *cluster, uint64_t epoch)
 {
-    if (epoch > cluster->myself->config_epoch && lease_is_held(cluster) &&
-        epoch_prepare(cluster, epoch) && epoch_outrank(cluster, epoch))
-        outgoing_pong_to_all_soon(cluster);
+    if (epoch <= cluster->myself->config_epoch || !lease_is_held(cluster) ||
+        !epoch_prepare(cluster, epoch))
+        return;
+    epoch_take_prepared(cluster);
+    outgoing_pong_to_all_soon(cluster);
 }
 
 /* The claim may still be on its way to others with the source's present epoch, but with no later

@@ -201,7 +201,6 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     epoch_claim_received(cluster, sender, message);
     node_role_received(cluster, sender, message);
     receive_update_slots(cluster, in);
-    sender->answered_epoch = message->current_epoch;
     node_role_follow_successor(cluster, sender);
     /* After the claims: a new epoch of this node would outrank those for slots that it is
      * giving. */

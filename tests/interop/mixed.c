@@ -203,6 +203,32 @@ Test(mixed, two_redis_cli_at_once_lose_no_keys, VARIANT_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+static int64_t read_epoch(struct node *node, const char *kind)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), scratch_printf("cluster_%s_epoch", kind));
+}
+
+/* An import ends only when redis-server has answered. One that was reset ignores the epoch. */
+Test(mixed, a_new_epoch_is_announced_to_the_target_of_a_move, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(04, 3, 0, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *middle = cluster->nodes[1],
+                *redis = cluster->nodes[2];
+    int64_t epoch = read_epoch(middle, "my");
+    node_expect(middle, "OK", "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(redis));
+    node_pause(redis);
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s", node_id(middle));
+    wait_until(20000, read_epoch(middle, "current") > 3);
+    cr_expect_eq(read_epoch(middle, "my"), epoch);
+    node_resume(redis);
+    node_expect(redis, "OK", "CLUSTER RESET SOFT");
+    wait_until(20000, read_epoch(source, "current") > 3);
+    node_expect(source, "*", "CLUSTER BUMPEPOCH");
+    wait_until(20000, read_epoch(middle, "current") >= read_epoch(source, "my"));
+    node_expect(middle, "OK", "CLUSTER SETSLOT 1 IMPORTING %s", node_id(source));
+    node_expect(middle, "OK", "CLUSTER SETSLOT 1 NODE %s", node_id(middle));
+}
+
 /* One node of each kind is killed and comes back. */
 Test(mixed, both_notice_failed_nodes, VARIANT_TEST)
 {
