@@ -199,11 +199,28 @@ static bool import_has_moved(struct import *import)
     return moved;
 }
 
+/* The source may have been flushed, or be a replica that has copied an empty primary. lasting: its
+ * keys without an expiry when the import began. */
+static void import_check_count(struct import *import, const struct cli_keys *scan, int64_t lasting)
+{
+    struct format now, then;
+    struct error error;
+    int64_t found = scan->written + scan->existing.count + scan->refused.count;
+    if (import->match != NULL || import->follow || 2 * (found + import->strays) >= lasting)
+        return;
+    error_set(&error,
+        "only %s of the source's %s were found. Unless clients have deleted the others, the source "
+        "has lost them",
+        format_count(&now, found), format_keys(&then, import->total));
+    import_keep_failure(import, error.text);
+}
+
 /* Copies all keys, again if some may have been missed. `total` gets the sums. Without --follow,
  * clients may be using this cluster, so no key is overwritten twice. */
 static void import_copy_attempts(struct import *import, struct cli_keys *total)
 {
     bool had_keys = import->cli->model->keys > 0;
+    int64_t lasting = import->lasting;
     for (int attempt = 1;; attempt++) {
         struct cli_keys keys;
         cli_keys_init(&keys, import->cli, import->replace && (attempt == 1 || import->follow));
@@ -223,8 +240,10 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
         if (attempt == 1)
             total->existing = keys.existing;
         import->done = total->written + total->existing.count;
-        if (import->failure[0] != '\0' || !import_has_moved(import))
+        if (import->failure[0] != '\0' || !import_has_moved(import)) {
+            import_check_count(import, &keys, lasting);
             break;
+        }
         if (attempt == ATTEMPTS) {
             import_keep_failure(
                 import, "slots are being moved in the source cluster: some keys may be missing");
@@ -332,7 +351,7 @@ static void import_report_evictions(struct import *import)
 {
     struct format keys;
     struct error text;
-    int64_t count = import_count_evictions(import);
+    int64_t count = import_poll_sources(import);
     if (count == 0)
         return;
     error_set(&text,
@@ -372,6 +391,8 @@ static int import_report(struct import *import, const struct cli_keys *total)
         return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
                    ? CLI_DONE
                    : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
+    if (import->follow && import->written == NULL)
+        return cli_fail(cli, CLI_PROBLEM, "%s\nno keys were copied", import->failure);
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
             "%s\nDon't switch over: the cluster may be missing writes. To start again, run the "
@@ -402,7 +423,7 @@ static int import_copy_all(void *context)
     struct error loss = import_check_interrupted(import);
     if (loss.text[0] != '\0' && import->follow)
         cli_announce(cli, "warning: %s", loss.text);
-    import_count_evictions(import);
+    import_poll_sources(import);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
         import_read_functions(import);
@@ -594,7 +615,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
                    : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);
     import_disconnect(import);
-    json_decref(import->evicted);
+    json_decref(import->polled);
     cli_room_free(&import->room);
     free(import);
     return code;

@@ -62,7 +62,7 @@ struct import {
     int64_t key_bytes;    /* the estimate for a key of unknown size */
     bool may_evict;       /* a source has maxmemory, or doesn't report it */
     bool no_sizes;        /* the source has refused MEMORY USAGE */
-    json_t *evicted;      /* owned; evicted_keys by address, at the last import_count_evictions */
+    json_t *polled;       /* owned; by address, what the last import_poll_sources has found */
     size_t waiting;       /* for answers */
     bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
     bool no_transactions; /* the source has refused one */
@@ -74,6 +74,7 @@ struct import {
     bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */
     int64_t total;          /* keys to be copied, when it began */
+    int64_t lasting;        /* those without an expiry, at the last import_find_databases */
     int64_t memory;         /* bytes that all keys of the source need there */
     uint64_t largest;       /* see cli_keys_find_largest */
     struct cli_room room;
@@ -106,9 +107,9 @@ void import_find_primaries(struct import *import);
 void import_check_sources(struct import *import);
 /* Whether a node of the source has restarted since the last call. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
-/* How many keys the sources have evicted since the last call, as far as they report that. Also
- * sets import->may_evict. */
-int64_t import_count_evictions(struct import *import);
+/* Returns how many keys the sources have evicted since the last call, as far as they report that.
+ * Fails if one has restarted meanwhile. Also sets import->may_evict. */
+int64_t import_poll_sources(struct import *import);
 /* Counts the keys of each database again, which adds those that were empty before. Fails if the
  * cluster lacks one. Call this before a scan. */
 void import_find_databases(struct import *import);

@@ -94,38 +94,91 @@ static bool import_lacks_json(struct client_node *node)
     return lacks;
 }
 
-/* After a failover to a server without JSON, a slotd replica has documents that the import would
- * miss. A replica that doesn't answer soon is only named, since the import doesn't need it. */
-static void import_check_json(
-    struct import *import, struct client_node *primary, const struct model_view *view)
+/* A line of INFO keyspace: dbN:keys=...,expires=... */
+struct import_keyspace {
+    unsigned database;
+    long long keys, expires;
+};
+
+/* Reads the next such line, and advances *info. False: there is none. */
+static bool import_next_keyspace(const char **info, struct import_keyspace *line)
 {
-    enum { REPLICA_MS = 2000, ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
+    for (const char *at = *info; (at = strstr(at, "\ndb")) != NULL;) {
+        *info = ++at;
+        line->expires = 0;
+        if (sscanf(at, "db%u:keys=%12lld,expires=%12lld", &line->database, &line->keys,
+                &line->expires) >= 2)
+            return true;
+    }
+    return false;
+}
+
+/* Whether a disconnected replica has more than twice as many keys without an expiry as its primary
+ * has keys. */
+static bool import_is_last_copy(struct client_node *primary, struct bytes info)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, link, its;
+    struct import_keyspace line;
+    struct error error;
+    int64_t surplus = 0;
+    if (!reply_field(info, "master_link_status", &link) || bytes_is(link, "up"))
+        return false;
+    for (const char *at = info.data; import_next_keyspace(&at, &line);)
+        surplus += line.keys - line.expires;
+    redisReply *reply = client_node_ask(primary, argv, 2, 0, &error);
+    bool is_known = !reply_is_error(reply) && reply_text(reply, &its);
+    for (const char *at = is_known ? its.data : ""; import_next_keyspace(&at, &line);)
+        surplus -= 2 * line.keys;
+    freeReplyObject(reply);
+    return is_known && surplus > 0;
+}
+
+/* A replica may have data that the import would miss: keys that its primary has lost, or documents
+ * after a failover to a server without JSON. One that doesn't answer soon is at most named, since
+ * the import doesn't need it. */
+static void import_check_replica(
+    struct import *import, struct client_node *primary, const struct address *at, bool lacks_json)
+{
+    enum { REPLICA_MS = 2000 };
     struct bytes info;
     struct error error;
     char address[ADDRESS_TEXT_MAX];
-    bool lacks = import_lacks_json(primary);
-    for (size_t i = 0; lacks && i < view->line_count; i++) {
-        const struct model_view_node *node = view->lines[i].node;
-        if (node->flags & ABSENT || !node_id_equal(&node->primary, &model_view_own(view)->id))
-            continue;
-        struct client_node *replica = client_node_new(import->client, &node->address);
-        redisReply *reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
-        client_node_free(replica);
-        address_format(address, &node->address);
-        if (reply_is_error(reply) || !reply_text(reply, &info)) {
+    struct client_node *replica = client_node_new(import->client, at);
+    redisReply *reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
+    client_node_free(replica);
+    address_format(address, at);
+    if (reply_is_error(reply) || !reply_text(reply, &info)) {
+        if (lacks_json)
             error_set(&import->caveat,
                 "replica %s did not answer INFO, so slotctl can't tell whether it has JSON "
                 "documents that its primary lacks; these would not be copied",
                 address);
-        } else if (reply_field_number(info, "json_used", 0) != 0) {
-            error_set(&error,
-                "replica %s may have the only copy of JSON documents: its primary has no JSON "
-                "module. Run slotctl failover %s in that cluster first; if nobody needs them, stop "
-                "the replica",
-                address, address);
-            import_keep_failure(import, error.text);
-        }
-        freeReplyObject(reply);
+    } else if (lacks_json && reply_field_number(info, "json_used", 0) != 0) {
+        error_set(&error,
+            "replica %s may have the only copy of JSON documents: its primary has no JSON "
+            "module. Run slotctl failover %s in that cluster first; if nobody needs them, stop "
+            "the replica",
+            address, address);
+        import_keep_failure(import, error.text);
+    } else if (import_is_last_copy(primary, info)) {
+        error_set(&error,
+            "replica %s may have the only copy of keys that its primary lacks. Run slotctl check "
+            "in that cluster now; if nobody needs them, stop the replica",
+            address);
+        import_keep_failure(import, error.text);
+    }
+    freeReplyObject(reply);
+}
+
+static void import_check_replicas(
+    struct import *import, struct client_node *primary, const struct model_view *view)
+{
+    enum { ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
+    bool lacks_json = import_lacks_json(primary);
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        if (!(node->flags & ABSENT) && node_id_equal(&node->primary, &model_view_own(view)->id))
+            import_check_replica(import, primary, &node->address, lacks_json);
     }
 }
 
@@ -154,7 +207,7 @@ static bool import_check_source(struct import *import, size_t index, struct slot
         same = node_id_equal(&model_view_own(&view)->id, &import->ids[index]);
         if (same) {
             import_add_owned(&view, owned);
-            import_check_json(import, node, &view);
+            import_check_replicas(import, node, &view);
         }
         model_view_free(&view);
     }
@@ -323,16 +376,15 @@ void import_open_source(struct import *import, const struct address *address, un
     import->source = cli_connection_database(&import->reader, address, database);
 }
 
-/* Counts the keys in the lines of INFO keyspace: dbN:keys=... */
 static void import_read_keyspace(struct import *import, const char *info)
 {
-    unsigned database;
-    long long keys, expires;
-    for (const char *at = info; (at = strstr(at, "\ndb")) != NULL; at++) {
-        int found = sscanf(at + 1, "db%u:keys=%lld,expires=%lld", &database, &keys, &expires);
-        if (found >= 2)
-            cli_databases_find(&import->databases, import->cli, database)->keys += keys;
-        import->room.expiring |= found == 3 && expires > 0;
+    struct import_keyspace line;
+    while (import_next_keyspace(&info, &line)) {
+        struct cli_database *database =
+            cli_databases_find(&import->databases, import->cli, line.database);
+        database->keys += line.keys;
+        import->lasting += database->copied ? line.keys - line.expires : 0;
+        import->room.expiring |= line.expires > 0;
     }
 }
 
@@ -452,37 +504,58 @@ bool import_has_restarted(struct import *import)
     return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
-int64_t import_count_evictions(struct import *import)
+/* Compares the reply of a source to INFO with the last one, which may be NULL. Returns what to
+ * keep of it. */
+static json_t *import_compare_info(struct import *import, const char *address, struct bytes info,
+    const json_t *last, int64_t *evictions)
+{
+    struct bytes id = BYTES("");
+    struct error error;
+    const char *last_id = json_string_value(json_object_get(last, "run_id"));
+    int64_t count = reply_field_number(info, "evicted_keys", 0),
+            before = json_integer_value(json_object_get(last, "evicted"));
+    reply_field(info, "run_id", &id);
+    if (last_id != NULL && count > before)
+        *evictions += count - before;
+    if (last_id != NULL && !bytes_is(id, last_id)) {
+        error_set(&error,
+            "%s in the source was restarted during the import, so keys may be missing. Make sure "
+            "now that it still has them: a replica may have the only copy",
+            address);
+        import_keep_failure(import, error.text);
+    }
+    return json_pack("{s:s%,s:I}", "run_id", id.data, id.len, "evicted", (json_int_t)count);
+}
+
+int64_t import_poll_sources(struct import *import)
 {
     struct bytes info;
-    json_t *before = import->evicted;
-    int64_t sum = 0;
-    import->evicted = json_object();
+    json_t *last = import->polled;
+    int64_t evictions = 0;
+    import->polled = json_object();
     for (size_t i = 0; i < import->source_count; i++) {
         char address[ADDRESS_TEXT_MAX];
         struct error error;
         address_format(address, &import->sources[i]);
         import_open_source(import, &import->sources[i], 0);
         redisReply *reply = client_node_ask(import->source, &BYTES("INFO"), 1, 0, &error);
-        import->may_evict |=
-            !reply_text(reply, &info) || reply_field_number(info, "maxmemory", -1) != 0;
-        int64_t count =
-            reply_text(reply, &info) ? reply_field_number(info, "evicted_keys", -1) : -1;
-        const json_t *earlier = json_object_get(before, address);
-        if (count >= 0)
-            json_object_set_new(import->evicted, address, json_integer(count));
-        if (earlier != NULL && count > json_integer_value(earlier))
-            sum += count - json_integer_value(earlier);
+        bool has_info = !reply_is_error(reply) && reply_text(reply, &info);
+        import->may_evict |= !has_info || reply_field_number(info, "maxmemory", -1) != 0;
+        if (has_info)
+            json_object_set_new(import->polled, address,
+                import_compare_info(
+                    import, address, info, json_object_get(last, address), &evictions));
         freeReplyObject(reply);
     }
-    json_decref(before);
-    return sum;
+    json_decref(last);
+    return evictions;
 }
 
 void import_find_databases(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
     struct error error;
+    import->lasting = 0;
     for (size_t i = 0; i < import->databases.count; i++)
         import->databases.items[i].keys = 0;
     for (size_t i = 0; i < import->source_count && import->failure[0] == '\0'; i++) {

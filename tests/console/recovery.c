@@ -283,6 +283,8 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     node_restart(primary);
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --dry-run rolling true", port), 1, "%s", slotctl_output);
+    slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(replica));
+    cr_expect(slotctl_printed("only copy of keys that its primary lacks"), "%s", slotctl_output);
     struct node *spare = cluster_add_node(cluster, NULL);
     cr_expect_eq(slotctl("-p %d --yes replace %d %s", port, port, node_address(spare)), 1, "%s",
         slotctl_output);

@@ -327,6 +327,44 @@ Test(console_restore_interrupted, import_notices_a_primary_that_has_failed_after
         file_read(scratch_path("output"), NULL));
 }
 
+/* The import is held up before it reads the second primary of the source. */
+static void expect_import_to_notice(bool restarts, const char *text)
+{
+    struct cluster *source = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *node = node_start_owner("");
+    int status;
+    cluster_fill(source, "k", 10000);
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source->nodes[0])));
+    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
+    for (int i = 0; i < 2; i++) {
+        if (!restarts) {
+            node_expect(source->nodes[i], "OK", "FLUSHALL");
+        } else if (strstr(node_text(source->nodes[i], "INFO commandstats"), "_scan:") == NULL) {
+            node_kill(source->nodes[i]);
+            node_restart(source->nodes[i]);
+        }
+    }
+    cluster_wait_ok(source, 20000);
+    if (restarts)
+        cluster_fill(source, "new", 4000); /* so that the numbers don't show it */
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(scratch_path("output"), NULL);
+    cr_expect(status != 0 && strstr(output, text) != NULL, "%s", output);
+}
+
+Test(console_restore_interrupted, import_fails_if_a_source_restarts_before_it_is_read, CASE_TEST)
+{
+    expect_import_to_notice(true, "was restarted during the import");
+}
+
+Test(console_restore_interrupted, import_fails_if_most_keys_of_the_source_vanish, CASE_TEST)
+{
+    expect_import_to_notice(false, "of the source's 10,000 keys were found");
+}
+
 Test(console_restore_interrupted, import_loads_functions_again_after_a_restart)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
