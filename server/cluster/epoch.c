@@ -162,9 +162,7 @@ bool epoch_bump(struct cluster *cluster)
 
 static bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
 {
-    enum link_peer peer = link_get_peer(node);
-    return (peer == LINK_PEER_OTHER || peer == LINK_PEER_POSSIBLE) &&
-           !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+    return node->is_foreign && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
            (node->migrating_count > 0 ||
                (node->migrated_time != 0 &&
                    cluster->now - node->migrated_time < cluster->config.node_timeout));
@@ -190,6 +188,14 @@ static bool epoch_is_announced(const struct cluster *cluster, uint64_t rival)
            epoch <= cluster->current_epoch && epoch + BEHIND_MAX > cluster->current_epoch;
 }
 
+/* A node that has been reset answers without adopting the epoch. */
+static bool epoch_has_answered(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->answered > cluster->announced_time ||
+           (node->answered == cluster->announced_time &&
+               node->current_epoch >= cluster->announced_epoch);
+}
+
 bool epoch_must_rise(const struct cluster *cluster, uint64_t rival)
 {
     return epoch_has_foreign_target(cluster) ? cluster->myself->config_epoch <= rival
@@ -206,7 +212,7 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival)
     }
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (!epoch_is_foreign_target(cluster, node) || node->answered > cluster->announced_time)
+        if (!epoch_is_foreign_target(cluster, node) || epoch_has_answered(cluster, node))
             continue;
         is_ready = false;
         if (link_is_up(node) && node->ping_sent == 0)

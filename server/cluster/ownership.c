@@ -337,11 +337,22 @@ static bool ownership_was_taken_from(
  * node may have been replaced, and a new epoch would undo that election. */
 static void ownership_defend(struct cluster *cluster, uint64_t epoch)
 {
-    if (epoch <= cluster->myself->config_epoch || !lease_is_held(cluster) ||
-        !epoch_prepare(cluster, epoch))
-        return;
-    epoch_take_prepared(cluster);
-    outgoing_pong_to_all_soon(cluster);
+    if (epoch > cluster->slots.rival_epoch)
+        cluster->slots.rival_epoch = epoch;
+    ownership_resume_defense(cluster);
+}
+
+void ownership_resume_defense(struct cluster *cluster)
+{
+    uint64_t rival = cluster->slots.rival_epoch;
+    if (rival > cluster->myself->config_epoch && node_is_primary(cluster->myself) &&
+        lease_is_held(cluster)) {
+        if (!epoch_prepare(cluster, rival))
+            return;
+        epoch_take_prepared(cluster);
+        outgoing_pong_to_all_soon(cluster);
+    }
+    cluster->slots.rival_epoch = 0;
 }
 
 /* The claim may still be on its way to others with the source's present epoch, but with no later
@@ -566,6 +577,7 @@ static void ownership_drop_empty_leftovers(struct cluster *cluster)
 
 void ownership_tick(struct cluster *cluster)
 {
+    ownership_resume_defense(cluster);
     ownership_drop_empty_leftovers(cluster);
     if (slot_set_is_empty(&cluster->slots.uncounted))
         return;

@@ -19,6 +19,7 @@ struct ownership {
     struct slot_set unclaimed; /* slots that their owner no longer claims in its messages */
     struct slot_set uncounted; /* slots that may have keys here: see ownership_tick() */
     struct slot_set leftovers; /* whose keys here may be outdated: see ownership.c */
+    uint64_t rival_epoch;      /* see ownership_resume_defense(); 0: none */
     unsigned assigned;         /* slots with an owner */
     unsigned moves;            /* slots that are migrating or importing */
 };
@@ -54,6 +55,9 @@ void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsig
 /* A header of the source says which slots it claims: none if it is a replica now. */
 void ownership_read_release(struct cluster *cluster, struct cluster_node *source, uint64_t epoch,
     const struct slot_set *claimed);
+/* This node answers a newer claim to such a slot with a new epoch. If that had to wait for
+ * epoch_prepare(), this tries again. */
+void ownership_resume_defense(struct cluster *cluster);
 /* A replica of the source has replaced it, and may claim the same slots. */
 void ownership_pass_taken(const struct cluster_node *source, struct cluster_node *successor);
 /* Sends an UPDATE to the sender, on this link (NULL: nothing), about each node that is a newer

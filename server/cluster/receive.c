@@ -194,8 +194,10 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     if (message->type != MESSAGE_PONG)
         membership_update_address(cluster, sender, in->link, message);
     failure_state_received(cluster, sender, message->is_down, is_answer);
-    if (is_answer)
+    if (is_answer) {
+        sender->is_foreign = in->link->peer != LINK_PEER_COMPACT;
         failure_pong_received(cluster, sender, message);
+    }
     if (receive_is_overtaken(cluster, in))
         return;
     epoch_claim_received(cluster, sender, message);
@@ -208,6 +210,7 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     epoch_resolve_collision(cluster, sender, message);
     lease_ping_answered(
         cluster, sender, ping_sent, (message->message_flags & MESSAGE_NO_ELECTION) != 0);
+    ownership_resume_defense(cluster);
     gossip_receive(cluster, sender, message, is_answer);
 }
 

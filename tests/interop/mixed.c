@@ -229,6 +229,19 @@ Test(mixed, a_new_epoch_is_announced_to_the_target_of_a_move, CASE_TEST)
     node_expect(middle, "OK", "CLUSTER SETSLOT 1 NODE %s", node_id(middle));
 }
 
+/* The source has raised its epoch unnoticed, and claims the slot once more before it is told. */
+Test(mixed, an_imported_slot_is_defended_during_a_move_to_redis, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(05, 3, 0, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *middle = cluster->nodes[1];
+    node_expect(middle, "OK", "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(cluster->nodes[2]));
+    node_expect(middle, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "*", "CLUSTER BUMPEPOCH");
+    node_expect(middle, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(middle));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(middle));
+    wait_until(20000, read_epoch(middle, "my") > read_epoch(source, "my"));
+}
+
 /* One node of each kind is killed and comes back. */
 Test(mixed, both_notice_failed_nodes, VARIANT_TEST)
 {
