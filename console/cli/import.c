@@ -444,7 +444,8 @@ static int import_copy_all(void *context)
     if (total.existing.count > 0)
         cli_print(cli, "; %s already existed and were skipped: %s",
             format_count(&count, total.existing.count),
-            import->was_restarted ? "they may be newer, because the source has been restarted"
+            import->was_restarted ? "the source has been restarted or replaced since the earlier "
+                                    "import, so back up this cluster before you overwrite them"
                                   : "--replace overwrites them");
     cli_print(cli, "\n");
     if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)

@@ -43,7 +43,7 @@ struct import {
     struct buffer owners;    /* owned; text: which of them has which slots */
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */
-    uint64_t run_ids;        /* checksum of those of the sources; 0: not read yet */
+    uint64_t run_ids;        /* checksum, see import_has_restarted; 0: not known */
     bool was_restarted;      /* a source, since an earlier import that is unfinished */
     struct cli reader;       /* its client is that of the source, for redirects */
     bool moving;             /* keys have left the node that listed them */
@@ -105,7 +105,8 @@ void import_find_primaries(struct import *import);
  * address leads to another server. It fails if that of a source with slots does, or if a primary
  * knows an owner for a slot that is not in import->owned. */
 void import_check_sources(struct import *import);
-/* Whether a node of the source has restarted since the last call. Call it only before the copy. */
+/* Whether a node of the source has restarted since the last call, or is a replica whose replication
+ * ID has changed. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
 /* Returns how many keys the sources have evicted since the last call, as far as they report that.
  * Fails if one has restarted meanwhile. Also sets import->may_evict. */

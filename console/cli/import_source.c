@@ -113,8 +113,7 @@ static bool import_next_keyspace(const char **info, struct import_keyspace *line
     return false;
 }
 
-/* Whether a disconnected replica has more than twice as many keys without an expiry as its primary
- * has keys. */
+/* Whether a disconnected replica has more than twice as many keys as its primary. */
 static bool import_is_last_copy(struct client_node *primary, struct bytes info)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, link, its;
@@ -124,7 +123,7 @@ static bool import_is_last_copy(struct client_node *primary, struct bytes info)
     if (!reply_field(info, "master_link_status", &link) || bytes_is(link, "up"))
         return false;
     for (const char *at = info.data; import_next_keyspace(&at, &line);)
-        surplus += line.keys - line.expires;
+        surplus += line.keys;
     redisReply *reply = client_node_ask(primary, argv, 2, 0, &error);
     bool is_known = !reply_is_error(reply) && reply_text(reply, &its);
     for (const char *at = is_known ? its.data : ""; import_next_keyspace(&at, &line);)
@@ -484,23 +483,31 @@ static bool import_count_keys(struct import *import)
     return true;
 }
 
+/* A checksum that changes when the source may have lost its data: in a restart, or when a replica
+ * follows another history. 0: INFO doesn't show that. */
+static uint64_t import_identify(uint64_t sum, struct bytes info)
+{
+    struct bytes id, role;
+    if (!reply_field(info, "run_id", &id))
+        return 0;
+    sum = crc64(sum, id.data, id.len);
+    if (reply_field(info, "role", &role) && bytes_is(role, "slave") &&
+        reply_field(info, "master_replid", &id))
+        sum = crc64(sum, id.data, id.len);
+    return sum;
+}
+
 bool import_has_restarted(struct import *import)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, id;
+    struct bytes info;
     uint64_t before = import->run_ids;
-    size_t known = 0;
     import->run_ids = 0;
-    for (size_t i = 0; i < import->source_count; i++) {
+    for (size_t i = 0; i < import->source_count && (i == 0 || import->run_ids != 0); i++) {
         import_open_source(import, &import->sources[i], 0);
-        redisReply *reply = import_ask_optional(import, argv, 2);
-        if (reply_text(reply, &info) && reply_field(info, "run_id", &id)) {
-            import->run_ids = crc64(import->run_ids, id.data, id.len);
-            known++;
-        }
+        redisReply *reply = import_ask_optional(import, &BYTES("INFO"), 1);
+        import->run_ids = reply_text(reply, &info) ? import_identify(import->run_ids, info) : 0;
         freeReplyObject(reply);
     }
-    if (known < import->source_count)
-        import->run_ids = 0;
     return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
@@ -509,22 +516,20 @@ bool import_has_restarted(struct import *import)
 static json_t *import_compare_info(struct import *import, const char *address, struct bytes info,
     const json_t *last, int64_t *evictions)
 {
-    struct bytes id = BYTES("");
     struct error error;
-    const char *last_id = json_string_value(json_object_get(last, "run_id"));
+    json_int_t id = (json_int_t)import_identify(0, info);
     int64_t count = reply_field_number(info, "evicted_keys", 0),
             before = json_integer_value(json_object_get(last, "evicted"));
-    reply_field(info, "run_id", &id);
-    if (last_id != NULL && count > before)
+    if (last != NULL && count > before)
         *evictions += count - before;
-    if (last_id != NULL && !bytes_is(id, last_id)) {
+    if (last != NULL && id != json_integer_value(json_object_get(last, "id"))) {
         error_set(&error,
-            "%s in the source was restarted during the import, so keys may be missing. Make sure "
-            "now that it still has them: a replica may have the only copy",
+            "%s in the source was restarted or resynchronized during the import, so keys may be "
+            "missing. Make sure now that it still has them: a replica may have the only copy",
             address);
         import_keep_failure(import, error.text);
     }
-    return json_pack("{s:s%,s:I}", "run_id", id.data, id.len, "evicted", (json_int_t)count);
+    return json_pack("{s:I,s:I}", "id", id, "evicted", (json_int_t)count);
 }
 
 int64_t import_poll_sources(struct import *import)

@@ -327,6 +327,24 @@ Test(console_restore_interrupted, import_notices_a_primary_that_has_failed_after
         file_read(scratch_path("output"), NULL));
 }
 
+/* The cluster has the only copy of the newer values, because the replica has copied older ones. */
+Test(console_restore_interrupted, import_notices_that_its_replica_has_been_rolled_back, CASE_TEST)
+{
+    struct node *node = node_start_owner(""), *primary = node_start("%s", at_once);
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    const char *import =
+        scratch_printf("-p %d --yes import %s --replace", node_port(node), node_address(replica));
+    set_many(primary, "saved");
+    wait_until(20000, node_in_sync(replica, primary));
+    kill_after_some_keys(node, import);
+    node_kill(primary);
+    node_restart(primary);
+    set_many(primary, "old");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect(slotctl("%s", import) == 1 && slotctl_printed("may have the only copy"), "%s",
+        slotctl_output);
+}
+
 /* The import is held up before it reads the second primary of the source. */
 static void expect_import_to_notice(bool restarts, const char *text)
 {
@@ -357,7 +375,7 @@ static void expect_import_to_notice(bool restarts, const char *text)
 
 Test(console_restore_interrupted, import_fails_if_a_source_restarts_before_it_is_read, CASE_TEST)
 {
-    expect_import_to_notice(true, "was restarted during the import");
+    expect_import_to_notice(true, "was restarted or resynchronized during");
 }
 
 Test(console_restore_interrupted, import_fails_if_most_keys_of_the_source_vanish, CASE_TEST)
