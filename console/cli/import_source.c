@@ -524,8 +524,9 @@ static json_t *import_compare_info(struct import *import, const char *address, s
         *evictions += count - before;
     if (last != NULL && id != json_integer_value(json_object_get(last, "id"))) {
         error_set(&error,
-            "%s in the source was restarted or resynchronized during the import, so keys may be "
-            "missing. Make sure now that it still has them: a replica may have the only copy",
+            "%s in the source was restarted, promoted or resynchronized during the import, so keys "
+            "may be missing. Make sure now that it still has them: a replica may have the only "
+            "copy",
             address);
         import_keep_failure(import, error.text);
     }

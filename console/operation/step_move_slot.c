@@ -288,12 +288,13 @@ static bool step_slot_is_refusal(const redisReply *reply)
            strstr(reply->str, "BUSYKEY") == NULL && !step_slot_is_temporary(reply);
 }
 
-static const char step_slot_unserved[] = "CLUSTERDOWN Hash slot not served";
-
 static void step_slot_on_target_told(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    step_slot_migrate_failed(context, step_slot_unserved);
+    struct moving_slot *slot = context;
+    char failure[sizeof slot->failure];
+    memcpy(failure, slot->failure, sizeof failure); /* giving up writes to that field */
+    step_slot_migrate_failed(slot, failure);
 }
 
 /* Tells the target the owner of the slots that it is importing, and that this step has yet to
@@ -317,10 +318,12 @@ static void step_slot_tell_target_of_rest(struct operation *operation)
 }
 
 /* While a slot is importing, Redis ignores that a replica has taken over from its owner. Then the
- * target knows no owner, and takes no keys until it is told one for all such slots. */
-static void step_slot_tell_target(struct moving_slot *slot)
+ * target knows no owner, or a failed one, and takes no keys until it is told the new one for all
+ * such slots. */
+static void step_slot_tell_target(struct moving_slot *slot, const char *error)
 {
     const struct step_move *move = slot->operation->move;
+    snprintf(slot->failure, sizeof slot->failure, "%s", error);
     step_slot_tell_target_of_rest(slot->operation);
     step_slot_ask(slot, move->target, 1, step_slot_on_target_told, "SETSLOT", "NODE",
         step_slot_node_id(slot->operation, move->source));
@@ -347,9 +350,9 @@ static void step_slot_on_migrated(
     }
     step_slot_free_batch(slot);
     step_move_slot_send(operation);
-    if (error != NULL && strstr(error, "Target") != NULL &&
-        strstr(error, step_slot_unserved) != NULL)
-        step_slot_tell_target(slot);
+    if (error != NULL && strstr(error, "Target") != NULL && step_move_is_cluster_down(error) &&
+        !slot->target_owns)
+        step_slot_tell_target(slot, error);
     else if (error != NULL && step_slot_is_temporary(reply))
         step_slot_migrate_failed(slot, error);
     else if (error != NULL)

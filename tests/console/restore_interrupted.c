@@ -375,7 +375,7 @@ static void expect_import_to_notice(bool restarts, const char *text)
 
 Test(console_restore_interrupted, import_fails_if_a_source_restarts_before_it_is_read, CASE_TEST)
 {
-    expect_import_to_notice(true, "was restarted or resynchronized during");
+    expect_import_to_notice(true, "or resynchronized during the import");
 }
 
 Test(console_restore_interrupted, import_fails_if_most_keys_of_the_source_vanish, CASE_TEST)

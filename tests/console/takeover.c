@@ -547,6 +547,26 @@ Test(console_takeover, a_move_leaves_no_slot_marked_as_unclaimed_on_redis, LONG_
     }
 }
 
+/* Redis keeps the dead source as the owner of the slots that it is importing, so it is down. */
+Test(console_takeover, a_move_to_redis_continues_with_the_successor_of_its_source, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *heir = cluster_replica_of(cluster, source);
+    int port = node_port(target);
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    wait_until(20000, node_in_sync(heir, source));
+    for (int slot = 0; slot < 20; slot++)
+        node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(source));
+    node_kill(source);
+    wait_until(30000, node_has_role(heir, "master") && cluster_sees(target, heir, "master") &&
+                          cluster_sees(target, source, "fail"));
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0-19", port, port), 0, "%s", slotctl_output);
+    wait_until(20000, strcmp(node_text(target, "GET {06S}"), "v") == 0);
+}
+
 /* The primary dies, and its replica takes over without the slot. */
 static void take_over_without_slot(struct node *primary, struct node *replica, int slot)
 {
