@@ -81,6 +81,14 @@ static bool guard_check_retire(const struct model *model, int node, struct error
     return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error);
 }
 
+/* A Redis or Valkey target that takes its slot before it hears of the election deletes the keys. */
+static bool guard_may_miss_election(const struct model *model, const struct topology_move *move)
+{
+    int target = move->importing ? MODEL_NOBODY : model_find_id(model, &move->peer);
+    return target != MODEL_NOBODY && model->nodes[target]->contact != MODEL_PORT_CLOSED &&
+           !model_node_is_slotd(model->nodes[target]);
+}
+
 /* A replica of slotd or Valkey knows the open slots of its primary, and continues their moves. It
  * also knows the leftovers. If the replica has the only copy of documents, no move can be finished
  * until it has taken over. */
@@ -95,7 +103,9 @@ static bool guard_check_inherits_moves(
     for (size_t i = 0; i < own->move_count; i++)
         slot_set_add(&known, own->moves[i].slot);
     for (size_t i = 0; i < its->move_count; i++)
-        if (!slot_set_has(&known, its->moves[i].slot) && open_slots_has(model, its->moves[i].slot))
+        if (open_slots_has(model, its->moves[i].slot) &&
+            (!slot_set_has(&known, its->moves[i].slot) ||
+                guard_may_miss_election(model, &its->moves[i])))
             return guard_fail_open(model, primary, its->moves[i].slot, error);
     return true;
 }

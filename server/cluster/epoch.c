@@ -162,7 +162,7 @@ bool epoch_bump(struct cluster *cluster)
 
 static bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
 {
-    return node->is_foreign && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+    return !node->is_slotd && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
            (node->migrating_count > 0 ||
                (node->migrated_time != 0 &&
                    cluster->now - node->migrated_time < cluster->config.node_timeout));

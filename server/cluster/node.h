@@ -32,7 +32,7 @@ struct cluster_node {
     uint64_t shard_epoch; /* the last config epoch with which it is known to have led that shard */
     bool had_my_shard;    /* it announced a new shard ID as a primary; its old one was ours */
     bool knows_shards;    /* it has sent its shard ID, so it wants to get ours */
-    bool is_foreign;      /* its last answer came from Redis or Valkey, not from slotd */
+    bool is_slotd;        /* its last answer showed that; false before the first */
     struct address address;
     uint16_t other_port; /* the TLS or plain client port beside address.port; or 0 */
     char hostname[ADDRESS_HOST_MAX];

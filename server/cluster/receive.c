@@ -195,7 +195,7 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
         membership_update_address(cluster, sender, in->link, message);
     failure_state_received(cluster, sender, message->is_down, is_answer);
     if (is_answer) {
-        sender->is_foreign = in->link->peer != LINK_PEER_COMPACT;
+        sender->is_slotd = in->link->peer == LINK_PEER_COMPACT;
         failure_pong_received(cluster, sender, message);
     }
     if (receive_is_overtaken(cluster, in))

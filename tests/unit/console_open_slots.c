@@ -289,6 +289,17 @@ Test(console_open_slots, keys_left_behind_keep_valkey_from_taking_over)
         plan_failover(model, node_at(7005), PLAN_FAILOVER_FORCE, &plan, &error), "%s", error.text);
 }
 
+Test(console_open_slots, the_source_of_a_move_hands_over_only_if_the_target_is_slotd)
+{
+    open_slot_77();
+    struct guard_request request = { GUARD_HAND_OVER, node_at(7005), node_at(7001) };
+    slot_set_add(&model->nodes[request.node]->leftovers, 77); /* so the replica knows of it */
+    strcpy(model->nodes[node_at(7003)]->figures.version, "slotd 0.1.0");
+    cr_expect(guard_permits(model, &request, &error), "%s", error.text);
+    strcpy(model->nodes[node_at(7003)]->figures.version, "valkey 9.1.0");
+    expect_plan_refused(guard_permits(model, &request, &error), &error, "slot 77 is open");
+}
+
 Test(console_open_slots, prevent_planned_changes_of_their_nodes)
 {
     static const char reason[] = "slot 77 is open";
