@@ -22,7 +22,8 @@ bool key_comparison_add(struct key_comparison *comparison, struct bytes info, in
         return true;
     }
     comparison->has_both = true;
-    if (!replica->link_up || (replica->evicted > 0 && !comparison->ignores_maxmemory))
+    if (!replica->link_up ||
+        (!comparison->ignores_maxmemory && model_evict_alike(primary, replica)))
         return false;
     int64_t distance = model_keys_in_doubt(primary, replica);
     if (distance < comparison->distance) {

@@ -175,11 +175,17 @@ int64_t model_misplaced_keys(const struct model *model, const struct model_node 
     return primary != NULL ? model_count_misplaced(primary, replica) : 0;
 }
 
-/* A replica may be allowed to evict keys by itself. */
+bool model_evict_alike(const struct model_figures *primary, const struct model_figures *replica)
+{
+    return primary->evicted > 0 && replica->evicted > 0 && primary->memory_max > 0 &&
+           replica->memory_max >= primary->memory_max;
+}
+
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    if (primary == NULL || (replica->figures.evicted > 0 && !model_node_ignores_maxmemory(replica)))
+    if (primary == NULL || (!model_node_ignores_maxmemory(replica) &&
+                               model_evict_alike(&primary->figures, &replica->figures)))
         return 0;
     int64_t misplaced = model_count_misplaced(primary, replica);
     if (misplaced > 0)

@@ -159,6 +159,9 @@ int64_t model_last_seen_age(const struct model *model, const struct model_node *
  * of all its other slots, and then follows the new primary without copying its data. 0: none, or
  * not known. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica);
+/* Whether both nodes are full caches, and the replica is no smaller. If it evicts keys by itself
+ * (replica-ignore-maxmemory no), they then have different keys, and none count as missing. */
+bool model_evict_alike(const struct model_figures *primary, const struct model_figures *replica);
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);

@@ -238,6 +238,8 @@ static enum recovery_copy recovery_copy_of(
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
     lacks |= recovery_is_behind(model, primary, replica);
+    lacks |= figures->evicted > 0 && !model_evict_alike(&primary->figures, figures) &&
+             strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
     lacks |=
         capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;

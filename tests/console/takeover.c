@@ -547,6 +547,28 @@ Test(console_takeover, a_move_leaves_no_slot_marked_as_unclaimed_on_redis, LONG_
     }
 }
 
+/* Its limit has been raised since, so only the numbers of keys show it. */
+Test(console_takeover, a_replica_that_has_evicted_keys_does_not_take_over, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "cluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK",
+        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1");
+    wait_until(20000, (node_text(replica, "GET k1"), node_integer(replica, "DBSIZE") < 100));
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    node_expect(primary, "OK", "SET new 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("would be lost"), "%s", slotctl_output);
+    node_kill(primary);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("--accept-loss"), "%s", slotctl_output);
+}
+
 /* Redis keeps the dead source as the owner of the slots that it is importing, so it is down. */
 Test(console_takeover, a_move_to_redis_continues_with_the_successor_of_its_source, LONG_TEST)
 {

@@ -242,6 +242,9 @@ Test(console_findings, count_the_keys_that_a_replica_lacks)
     fake_cluster_update(model);
     cr_expect_eq(fake_cluster_finding(model, "replica-incomplete")->repair, REPAIR_NONE);
     replica->figures.evicted = 1;
+    cr_expect_eq(model_missing_keys(model, replica), 100, "its primary is no cache");
+    its->evicted = 1;
+    its->memory_max = replica->figures.memory_max = 1000000;
     cr_expect_eq(model_missing_keys(model, replica), 0);
     setting_keep(&replica->settings, BYTES("replica-ignore-maxmemory"), BYTES("yes"));
     cr_expect_eq(model_missing_keys(model, replica), 100, "it has evicted as a primary");
