@@ -268,10 +268,56 @@ static void findings_find_unsaved(
     }
 }
 
+static bool findings_have_same(
+    const struct model_node *a, const struct model_node *b, enum setting setting)
+{
+    return a->settings.known[setting] && b->settings.known[setting] &&
+           strcmp(a->settings.values[setting], b->settings.values[setting]) == 0;
+}
+
+/* Returns the directive that names a file of both nodes, or NULL. A node locks its
+ * cluster-config-file, so nodes with the same one must be in different containers. */
+static const char *findings_find_shared_file(const struct model_node *a, const struct model_node *b)
+{
+    if (strcmp(a->address.ip, b->address.ip) != 0 || !findings_have_same(a, b, SETTING_DIR) ||
+        findings_have_same(a, b, SETTING_NODES_FILE))
+        return NULL;
+    if (findings_have_same(a, b, SETTING_RDB_FILE))
+        return setting_name(SETTING_RDB_FILE);
+    bool shares_aof =
+        model_node_saving(a) == MODEL_SAVES_AOF && model_node_saving(b) == MODEL_SAVES_AOF &&
+        findings_have_same(a, b, SETTING_AOF_DIR) && findings_have_same(a, b, SETTING_AOF_FILE);
+    return shares_aof ? setting_name(SETTING_AOF_FILE) : NULL;
+}
+
+/* Each node is reported with the first one whose file it shares. */
+static void findings_find_shared_files(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const char *directive = NULL;
+        int other = -1;
+        while (directive == NULL && ++other < i)
+            directive = findings_find_shared_file(model->nodes[i], model->nodes[other]);
+        if (directive == NULL)
+            continue;
+        finding_advise(
+            finding_add(findings, row, model, i,
+                "%s and %s have the same IP address, dir and %s, so they may overwrite each "
+                "other's data",
+                finding_node_name(model, i).text, finding_node_name(model, other).text, directive),
+            "copy the existing files and run slotctl backup before you save or restart any of "
+            "these nodes. Then give each its own dbfilename and appendfilename. If keys are "
+            "missing after that, restore the backup");
+    }
+}
+
 const struct finding_row findings_of_data[] = {
     { "keys-lost", FINDING_PROBLEM, 0, findings_find_lost_keys, "missing keys", FINDING_IN_KEYS },
     { "last-copy", FINDING_PROBLEM, LAST_COPY_MS, findings_find_last_copy, "missing keys",
         FINDING_AT_NODE },
+    { "files-shared", FINDING_WARNING, 0, findings_find_shared_files,
+        "nothing, until one of these nodes is restarted", FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
     { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",

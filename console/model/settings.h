@@ -29,6 +29,11 @@ enum setting {
     SETTING_SERVE_STALE,
     SETTING_PING_PERIOD,
     SETTING_RDB_FORMAT, /* only slotd has it */
+    SETTING_DIR,
+    SETTING_RDB_FILE,
+    SETTING_AOF_DIR,
+    SETTING_AOF_FILE,
+    SETTING_NODES_FILE,
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */
     SETTING_PRIMARY_PASSWORD, /* that it sends to its primary */

@@ -648,6 +648,19 @@ Test(console_recovery, a_stalled_replica_is_promoted_only_if_the_loss_is_accepte
     cr_expect(slotctl_printed("add --accept-loss"), "%s", slotctl_output);
 }
 
+Test(console_recovery, nodes_that_share_their_files_are_reported, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_stop(second);
+    node_add_config(second, "enable-protected-configs yes\ncluster-config-file %s\ndir %s\n",
+        node_path(second, "nodes.conf"), node_path(first, ""));
+    node_restart(second);
+    expect_found(node_port(first), "files-shared", "warning", "dir and dbfilename");
+    node_expect(second, "OK", "CONFIG SET dbfilename other.rdb");
+    slotctl_wait_clean(cluster);
+}
+
 Test(console_recovery, the_only_node_gets_its_slots_back)
 {
     struct node *node = node_start_owner("%s", "");
