@@ -342,6 +342,8 @@ static int64_t lost_keys_shared_offset(
 static bool lost_keys_has_received(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
+    if (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen))
+        return false;
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
            2 * node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen);

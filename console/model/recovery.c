@@ -147,6 +147,15 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
     return 2 * keys < recovery_count_unexpired(&known, age);
 }
 
+bool recovery_was_incomplete(
+    const struct model_last_seen *primary, const struct model_last_seen *replica)
+{
+    struct model_figures its = { .keys = primary->keys, .offset = primary->offset },
+                         own = { .keys = replica->keys, .offset = replica->offset };
+    return primary->replid[0] != '\0' && strcmp(primary->replid, replica->replid) == 0 &&
+           model_missing_between(&its, &own) > primary->keys / 20;
+}
+
 /* If the process that was seen never saved, the RDB file has that process's master_replid2. PINGs
  * and expirations advance the offset without counting as unsaved changes. */
 int64_t recovery_count_rolled_back(
@@ -236,7 +245,11 @@ static enum recovery_copy recovery_copy_of(
         (figures->keys <= 0 &&
             (!to_the_end || primary->figures.keys > 0 || primary->slot_count == 0)))
         return RECOVERY_NO_COPY;
-    bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
+    struct model_last_seen own = recovery_last_known(replica);
+    bool lacks = primary->figures_at != 0
+                     ? model_missing_between(&primary->figures, figures) > 0
+                     : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
+                           recovery_was_incomplete(&primary->last_seen, &own);
     lacks |= recovery_is_behind(model, primary, replica);
     lacks |= figures->evicted > 0 && !model_evict_alike(&primary->figures, figures) &&
              strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;

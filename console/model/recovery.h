@@ -101,6 +101,10 @@ int64_t recovery_count_unexpired(const struct model_last_seen *seen, int64_t ms)
 /* Whether these are fewer than half of the unexpired keys that the lost node had when it was last
  * seen. */
 bool recovery_lacks_most(const struct model *model, const struct model_node *lost, int64_t keys);
+/* Whether a replica had over 5% fewer keys than its primary, beyond what the distance between their
+ * offsets explains. False if they weren't seen with the same replication ID. */
+bool recovery_was_incomplete(
+    const struct model_last_seen *primary, const struct model_last_seen *replica);
 /* How many bytes of the replication stream the node has lost by loading an RDB file that is older
  * than `seen`. Returns 0 if that is unknown, or if these bytes may contain no writes. */
 int64_t recovery_count_rolled_back(

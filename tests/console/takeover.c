@@ -558,7 +558,7 @@ Test(console_takeover, a_replica_that_has_evicted_keys_does_not_take_over, CASE_
     node_expect(replica, "OK",
         "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1");
     wait_until(20000, (node_text(replica, "GET k1"), node_integer(replica, "DBSIZE") < 100));
-    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0 replica-ignore-maxmemory yes");
     node_expect(primary, "OK", "SET new 1");
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
@@ -567,6 +567,8 @@ Test(console_takeover, a_replica_that_has_evicted_keys_does_not_take_over, CASE_
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("--accept-loss"), "%s", slotctl_output);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(port, "keys-lost", "problem", "of 1,001 keys");
 }
 
 /* Redis keeps the dead source as the owner of the slots that it is importing, so it is down. */
