@@ -596,11 +596,14 @@ static struct finding *findings_add_open(struct findings *findings, const struct
     return finding;
 }
 
-/* Whether keys have left the slot recently: a large slot may take a long time. */
+/* Whether keys have left the slot recently: a large slot may take a long time. Keys also expire or
+ * are deleted, so both ends must know of the move, and the source must be running MIGRATE. */
 static bool findings_is_under_way(const struct model *model, unsigned slot)
 {
     int source = model->slots[slot].source;
-    if (source == MODEL_NOBODY || model->slots[slot].migrating_to == MODEL_NOBODY)
+    if (source == MODEL_NOBODY || model->slots[slot].migrating_to == MODEL_NOBODY ||
+        model->slots[slot].importing_at != model->slots[slot].migrating_to ||
+        model->nodes[source]->figures.migrate_sockets == 0)
         return false;
     const struct model_migration *migration =
         &model->nodes[source]->migrations[slot % MODEL_MIGRATIONS];

@@ -121,6 +121,7 @@ static const char whole_info[] =
     "# Stats\r\ntotal_connections_received:35\r\ntotal_commands_processed:3600\r\n"
     "instantaneous_ops_per_sec:37\r\nrejected_connections:38\r\nsync_full:39\r\n"
     "expired_keys:51\r\nrdb_last_load_keys_expired:52\r\n"
+    "migrate_cached_sockets:39\r\n"
     "evicted_keys:40\r\nkeyspace_hits:41\r\nkeyspace_misses:42\r\npaused_actions:write\r\n"
     "busy_script:script\r\n\r\n# Replication\r\nrole:slave\r\nmaster_link_status:up\r\n"
     "master_last_io_seconds_ago:43\r\nmaster_sync_in_progress:1\r\nslave_repl_offset:44\r\n"
