@@ -143,6 +143,7 @@ struct move_count {
     unsigned waiting;       /* for answers */
     int64_t missing;        /* keys */
     bool are_lost;          /* their absence is unexplained, or the target evicted unexpectedly */
+    bool is_disowned;       /* the target no longer owns a slot that lacks keys */
     struct slot_set fewer;  /* slots that lack keys */
     int64_t vanished;       /* keys that can have expired or gone one by one, at both nodes */
     int64_t emptied;        /* slots in which a command can have deleted any number of keys */

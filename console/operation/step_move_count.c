@@ -139,6 +139,12 @@ static void step_count_end(struct operation *operation)
             format_keys(&keys, count->missing), format_slots(&count->fewer).text, target, source);
         move->failing = count->are_lost = true;
         move->failed_at = move->target;
+    } else if (count->missing > 0 && count->is_disowned) {
+        text_print(move->failure, sizeof move->failure,
+            "%s of %s may be lost: %s has given up slots that it had just received",
+            format_keys(&keys, count->missing), format_slots(&count->fewer).text, target);
+        move->failing = count->are_lost = true;
+        move->failed_at = move->target;
     } else if (count->missing > 0 && explained) {
         step_log(operation, "%s has %s key%s fewer than %s sent, in %s: %s", target,
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
@@ -307,6 +313,22 @@ static void step_count_on_keys(
     step_count_ask(operation);
 }
 
+/* Deletions by clients don't explain the missing keys of a slot that the target has lost. */
+static void step_count_on_view(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_count *count = &operation->move->count;
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
+        struct slot_set owned = model_view_slots(&view, &operation->plan.nodes[node].id);
+        count->is_disowned = !slot_set_is_subset(&count->fewer, &owned);
+        model_view_free(&view);
+    }
+    step_count_ask_info(operation, true);
+}
+
 /* Asks for the next slots. Only SLOT-STATS counts all databases; servers that have several know
  * it. */
 static void step_count_ask(struct operation *operation)
@@ -331,7 +353,9 @@ static void step_count_ask(struct operation *operation)
     }
     if (count->waiting > 0)
         return;
-    if (count->any_sent && !count->is_given_up)
+    if (count->missing > 0 && !count->is_given_up)
+        step_ask_words(operation, move->target, step_count_on_view, NULL, "CLUSTER", "NODES", NULL);
+    else if (count->any_sent && !count->is_given_up)
         step_count_ask_info(operation, true);
     else
         step_count_end(operation);

@@ -640,6 +640,35 @@ static int64_t count_keys_in_slot(struct node *node, const char *key)
     return node_integer(node, "CLUSTER COUNTKEYSINSLOT %u", slot_of_key(bytes_of(key)));
 }
 
+/* The DEL alone would explain the missing key. */
+Test(console_interrupted, a_reshard_fails_if_its_target_gives_up_a_slot, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-require-full-coverage no\n");
+    node_expect(cluster->nodes[0], "OK", "SET {06S} v"); /* slot 0 */
+    start_reshard(cluster);
+    kill(pid, SIGSTOP);
+    node_expect(cluster->nodes[2], "1", "DEL {06S}");
+    node_expect(cluster->nodes[2], "OK", "CLUSTER DELSLOTS 0");
+    kill(pid, SIGCONT);
+    cr_expect(finish() == 1 && slotctl_printed("has given up slots"), "%s", slotctl_output);
+}
+
+/* The number of keys in the slot falls all the time, as it does during a move. */
+Test(console_interrupted, expiring_keys_do_not_hide_an_open_slot, CASE_TEST)
+{
+    enum { EXPIRING = 3000 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    for (int i = 0; i < EXPIRING; i++)
+        client_queue(node_client(source), "SET {06S}%d v PX %d", i, 10 * i + 1); /* slot 0 */
+    client_expect_success(node_client(source), EXPIRING);
+    node_expect(source, "OK", "CONFIG SET active-expire-effort 10");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    cr_expect_eq(slotctl("-p %d --yes fix", node_port(source)), 0, "%s", slotctl_output);
+    cr_expect_null(strstr(node_text(source, "CLUSTER NODES"), "[0->-"), "%s", slotctl_output);
+}
+
 /* Some keys have expired at the source, which has not removed them yet. */
 static void keys_that_expire_during_a_reshard_are_no_loss(void)
 {
