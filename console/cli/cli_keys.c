@@ -557,7 +557,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
         cli_print(keys->cli, "  %s written again, even if clients had deleted them\n",
             format_keys(&count, again.written));
     if (again.existing.count > 0)
-        cli_print(keys->cli, "  %s left as they are, even if that node has older values\n",
+        cli_print(keys->cli, "  %s skipped, although that node may have older values\n",
             format_keys(&count, again.existing.count));
 }
 

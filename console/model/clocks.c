@@ -37,8 +37,8 @@ bool clocks_expire_early(const struct model *model, int replica)
     return (votes > 0 || leads_primary) && clocks_has_expiring_data(node);
 }
 
-/* A clock that is behind deletes nothing, but MIGRATE converts expiry times to it, so the keys would
- * expire early once it is corrected. And during a move, any key may get an expiry. */
+/* A clock that is behind deletes nothing, but MIGRATE converts expiry times to it, so the keys
+ * would expire early once it is corrected. And during a move, any key may get an expiry. */
 bool clocks_check_move(const struct model *model, int target, int source, struct error *error)
 {
     struct format apart;

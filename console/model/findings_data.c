@@ -164,9 +164,8 @@ static void findings_find_last_copy(
             text_print(instead, sizeof instead,
                 " --accept-loss. This deletes keys that clients create after the backup, and "
                 "undoes changes to existing keys since the primary started %s ago. If those matter "
-                "more than the changes that it has lost, instead run SAVE on "
-                "%s, add the "
-                "keys of its RDB file with slotctl restore FILE --missing, and restart it",
+                "more than the changes that it has lost, instead run SAVE on %s, add the keys of "
+                "its RDB file with slotctl restore FILE --missing, and restart it",
                 format_duration(&uptime, primary->figures.uptime * 1000), finding->name);
             text_print(save.text, sizeof save.text,
                 "save the primary's keys, so that slotctl restore FILE --missing can add them "

@@ -20,9 +20,9 @@ struct guard_request {
     enum guard_action action;
     int node, peer; /* indexes in model->nodes; GUARD_DISCARD and GUARD_RETIRE have no peer */
     /* For GUARD_TAKE_OVER, what the user has agreed to: the least data that the node must have,
-     * whether the peer has to be lost or empty, and whether a replica that is down may have more than the
-     * node, the node may evict keys, or an election in another shard may lose some (majority.h).
-     * For GUARD_OVERWRITE, accepts_loss: key counts may stand in for offsets. */
+     * whether the peer has to be lost or empty, and whether a replica that is down may have more
+     * than the node, the node may evict keys, or an election in another shard may lose some
+     * (majority.h). For GUARD_OVERWRITE, accepts_loss: key counts may stand in for offsets. */
     enum recovery_copy copy;
     bool peer_lost, peer_empty, accepts_loss;
     /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If

@@ -97,8 +97,8 @@ struct plan_step {
     bool left_behind;              /* only keys move: node owns the slots already */
     char directive[32], value[64]; /* of PLAN_SET */
     /* Of a forced failover, what the user was shown: the enum recovery_copy of node, whether peer
-     * was lost or empty, whether a replica that was down may have had more, and how many keys of other
-     * shards node would delete. */
+     * was lost or empty, whether a replica that was down may have had more, and how many keys of
+     * other shards node would delete. */
     int copy;
     int64_t strays;
     bool peer_lost, peer_empty, accepts_loss;

@@ -12,7 +12,8 @@
  * source is migrating that slot, and from then on before a slot is opened or gets its new owner, if
  * the last one is older than FRESH_MS or the source has a new epoch. A tool that moves one slot
  * after the other has none open in between; then its last command shows it. A tool that had passed
- * its own check earlier, and waited at a prompt, can still cost the slots that are being closed.
+ * its own check earlier, and waited at a prompt, can still cause the loss of the slots that are
+ * being closed.
  *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
  * for any other slotctl that moves slots of its nodes.

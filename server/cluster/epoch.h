@@ -27,14 +27,16 @@ void epoch_take_new(struct cluster *cluster);
  * false. */
 bool epoch_bump(struct cluster *cluster);
 
-/* These take a new config epoch without taking back a slot that this node has just given to Redis
- * or Valkey. The epoch is above this node's and `rival`, a known one. Unless slots are moving to
- * such a node, it is also the highest. */
-bool epoch_must_rise(
-    const struct cluster *cluster, uint64_t rival); /* false: the old one will do */
-/* False: those nodes have been pinged, so ask again later. */
+/* The next three functions take a new config epoch without reclaiming a slot that this node has
+ * just given to Redis or Valkey. The epoch is higher than this node's, and than `rival`, an epoch
+ * that this node knows of. Unless slots are moving to such a node, it is also the highest. */
+
+/* Whether a new epoch is needed at all. */
+bool epoch_must_rise(const struct cluster *cluster, uint64_t rival);
+/* Whether the new epoch may be taken now. If not, those nodes are pinged: ask again later. */
 bool epoch_prepare(struct cluster *cluster, uint64_t rival);
-void epoch_take_prepared(struct cluster *cluster); /* in the input in which that returned true */
+/* Takes it. epoch_prepare() must have returned true during the same input. */
+void epoch_take_prepared(struct cluster *cluster);
 
 /* Two primaries have one config epoch: the one with the smaller ID takes a new one. */
 void epoch_resolve_collision(

@@ -97,7 +97,7 @@ bool ownership_may_leave_shard(const struct cluster *cluster);
 
 /* Whether this node may take a slot that it imports now. May send PINGs: see epoch_prepare(). */
 bool ownership_may_end_import(struct cluster *cluster, unsigned slot);
-/* Then takes the slot, with a new config epoch so that all nodes accept that. */
+/* Takes the slot once that is allowed, with a config epoch that makes all nodes accept it. */
 void ownership_end_import(struct cluster *cluster, unsigned slot);
 
 #endif
