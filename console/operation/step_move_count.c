@@ -323,7 +323,8 @@ static void step_count_on_view(
     struct error wrong;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         struct slot_set owned = model_view_slots(&view, &operation->plan.nodes[node].id);
-        count->is_disowned = !slot_set_is_subset(&count->fewer, &owned);
+        bool has_failed_over = (model_view_own(&view)->flags & NODE_REPLICA) != 0;
+        count->is_disowned = !has_failed_over && !slot_set_is_subset(&count->fewer, &owned);
         model_view_free(&view);
     }
     step_count_ask_info(operation, true);
