@@ -381,10 +381,24 @@ static bool lost_keys_is_pending(
            model->shard_keys[shard->number].missing_since != 0;
 }
 
-/* Whether the primary lacks most keys, and clients aren't known to have deleted them. */
-static bool lost_keys_lacks_most(
+/* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
+ * to explain that. */
+static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
+    enum { WRITE_BYTES = 7 }; /* for each key, at least */
+    int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
+    return seen != &node->last_seen && missing > FEW && missing > seen->keys / FEW_OF &&
+           recovery_count_rolled_back(seen, node) >= WRITE_BYTES * missing;
+}
+
+/* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of
+ * offsets, that takes most of the keys. */
+static bool lost_keys_are_missing(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    if (lost_keys_was_behind(model, seen, node))
+        return true;
     return lost_keys_has_shrunk(
                model, seen, node, lost_keys_count_left(seen, node) == 0 ? 0 : FEW) &&
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
@@ -402,7 +416,7 @@ static enum lost_keys_result lost_keys_decide(
         !lost_keys_is_same_process(&owner->last_seen, node) &&
         (owner == node || node->figures.uptime * 1000 <= model_last_seen_age(model, owner)) &&
         recovery_count_rolled_back(&owner->last_seen, node) > 0;
-    if (!has_rolled_back && !lost_keys_lacks_most(model, &owner->last_seen, node))
+    if (!has_rolled_back && !lost_keys_are_missing(model, &owner->last_seen, node))
         return LOST_KEYS_NONE;
     return (model->open > 0 && lost_keys_count_left(&owner->last_seen, node) > 0) ||
                    lost_keys_is_pending(model, &owner->last_seen, node)
@@ -438,7 +452,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     for (unsigned i = 0; i < known_count; i++)
         if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
-    if (!lost_keys_lacks_most(model, seen, node))
+    if (!lost_keys_are_missing(model, seen, node))
         return lost_keys_find_rollback(model, index, seen, model->merged_wall, loss)
                    ? LOST_KEYS_LOST
                    : LOST_KEYS_NONE;

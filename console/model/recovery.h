@@ -105,8 +105,9 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
  * offsets explains. False if they weren't seen with the same replication ID. */
 bool recovery_was_incomplete(
     const struct model_last_seen *primary, const struct model_last_seen *replica);
-/* How many bytes of the replication stream the node has lost by loading an RDB file that is older
- * than `seen`. Returns 0 if that is unknown, or if these bytes may contain no writes. */
+/* How many bytes of the replication stream the node lacks, because it has loaded an RDB file that
+ * is older than `seen`, or was behind that when it took over. Returns 0 if that is unknown, or if
+ * these bytes may contain no writes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
 /* Whether a connected replica lags by more than the time between the two polls explains. */

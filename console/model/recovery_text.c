@@ -317,6 +317,9 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return NULL;
     if (recovery_lacks_most(model, node, other->figures.keys))
         return "lacks most of the keys that it had";
+    struct model_last_seen known = recovery_last_known(node);
+    if (recovery_count_rolled_back(&known, other) > 0)
+        return "lacks some of the writes that it had";
     if (other->figures.uptime >= 0 &&
         other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)
         return "may have been restarted with older data since it failed";

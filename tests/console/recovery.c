@@ -648,6 +648,23 @@ Test(console_recovery, a_stalled_replica_is_promoted_only_if_the_loss_is_accepte
     cr_expect(slotctl_printed("add --accept-loss"), "%s", slotctl_output);
 }
 
+Test(console_recovery, a_failover_that_loses_less_than_half_is_reported, CASE_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "old", 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "new", 200);
+    slotctl("-p %d status", port);
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(port, "keys-lost", "problem", "has lost 200 of 1,200 keys");
+    cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+}
+
 Test(console_recovery, nodes_that_share_their_files_are_reported, CASE_TEST)
 {
     cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
