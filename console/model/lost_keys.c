@@ -388,7 +388,8 @@ static bool lost_keys_was_behind(
 {
     enum { WRITE_BYTES = 7 }; /* for each key, at least */
     int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
-    return seen != &node->last_seen && missing > FEW && missing > seen->keys / FEW_OF &&
+    return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 && missing > FEW &&
+           missing > seen->keys / FEW_OF &&
            recovery_count_rolled_back(seen, node) >= WRITE_BYTES * missing;
 }
 

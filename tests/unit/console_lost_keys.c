@@ -343,6 +343,20 @@ Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
         LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
 }
 
+/* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */
+Test(console_lost_keys, an_earlier_failover_does_not_turn_deletions_into_a_loss)
+{
+    struct model_event loss;
+    take_over("run_id:b\r\nmaster_replid:old\r\nmaster_replid2:older\r\nsecond_repl_offset:51\r\n"
+              "db0:keys=5000,expires=0");
+    struct model_last_seen *seen = &model->nodes[fake_cluster_find(model, 7004)]->last_seen;
+    strcpy(seen->replid2, "older");
+    seen->is_replica = true;
+    seen->offset = 1000000;
+    seen->unsaved_changes = 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "%s", loss.text);
+}
+
 /* slotctl first ran while 7001 was down, or last saw it when it had no keys yet. */
 static void come_back_unseen(const char *info, bool seen_empty)
 {
