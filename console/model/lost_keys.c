@@ -465,9 +465,12 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                         : uptime <= unseen ? "took over or was restarted"
                                            : "took over";
     unseen -= restarted ? uptime : 0;
-    bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
+    /* Its history ends too early. Clients may still have caused a smaller difference. */
+    bool certain =
+        lost_keys_shared_offset(seen, node) >= 0 && lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
-    bool may_have_loaded = seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
+    bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
+                           seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
                                         : ", unless they had expired or been deleted";

@@ -661,7 +661,7 @@ Test(console_recovery, a_failover_that_loses_less_than_half_is_reported, CASE_TE
     slotctl("-p %d status", port);
     node_kill(primary);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
-    expect_found(port, "keys-lost", "problem", "has lost 200 of 1,200 keys");
+    expect_found(port, "keys-lost", "warning", "has lost 200 of 1,200 keys, unless");
     cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
 }
 
