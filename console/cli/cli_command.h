@@ -119,18 +119,18 @@ int64_t cli_whole_ms(const struct cli *cli);
 /* Returns the model of the cluster that -h and -p select, after polling every node. Returns NULL
  * and stores the error if no node answers. */
 struct model *cli_model(struct cli *cli);
-/* Saves what the nodes have now, and any loss of keys that the model has noticed, for later runs of
- * slotctl. If a primary has just lost keys, it first waits a few seconds for a takeover. */
-void cli_remember_losses(struct cli *cli);
-/* The same, but fails if a shard has lost keys since this client_wall_clock(). Returns an exit
- * code. */
-int cli_check_losses(struct cli *cli, int64_t since);
 /* The same, for a command that moves slots. A primary that returns after a failover claims its old
  * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)
  * deletes the keys it has just received. So this waits a few seconds for such claims to end. */
 struct model *cli_model_for_moves(struct cli *cli);
 /* The same model, without polling. */
 struct model *cli_model_unasked(struct cli *cli);
+/* Saves what the nodes have now, and any loss of keys that the model has noticed, for later runs of
+ * slotctl. If a primary has just lost keys, it first waits a few seconds for a takeover. */
+void cli_remember_losses(struct cli *cli);
+/* The same, but fails if a shard has lost keys since this client_wall_clock(). Returns an exit
+ * code. */
+int cli_check_losses(struct cli *cli, int64_t since);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */
 struct client_node *cli_connection(struct cli *cli, const struct address *address);
 /* The same for a database other than 0, which few clusters have. */

@@ -12,6 +12,7 @@
 #include "console/client/reply.h"
 #include "console/client/resolve.h"
 #include "console/client/uri.h"
+#include "console/model/build.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
 #include "console/model/view.h"
@@ -94,42 +95,21 @@ static bool import_lacks_json(struct client_node *node)
     return lacks;
 }
 
-/* A line of INFO keyspace: dbN:keys=...,expires=... */
-struct import_keyspace {
-    unsigned database;
-    long long keys, expires;
-};
-
-/* Reads the next such line, and advances *info. False: there is none. */
-static bool import_next_keyspace(const char **info, struct import_keyspace *line)
-{
-    for (const char *at = *info; (at = strstr(at, "\ndb")) != NULL;) {
-        *info = ++at;
-        line->expires = 0;
-        if (sscanf(at, "db%u:keys=%12lld,expires=%12lld", &line->database, &line->keys,
-                &line->expires) >= 2)
-            return true;
-    }
-    return false;
-}
-
 /* Whether a disconnected replica has more than twice as many keys as its primary. */
-static bool import_is_last_copy(struct client_node *primary, struct bytes info)
+static bool import_is_last_copy(struct client_node *primary, struct bytes replica_info)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, link, its;
-    struct import_keyspace line;
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, info;
+    struct model_figures own = { 0 }, its = { 0 };
     struct error error;
-    int64_t surplus = 0;
-    if (!reply_field(info, "master_link_status", &link) || bytes_is(link, "up"))
+    model_build_figures(&own, replica_info);
+    if (!own.replica || own.link_up)
         return false;
-    for (const char *at = info.data; import_next_keyspace(&at, &line);)
-        surplus += line.keys;
     redisReply *reply = client_node_ask(primary, argv, 2, 0, &error);
-    bool is_known = !reply_is_error(reply) && reply_text(reply, &its);
-    for (const char *at = is_known ? its.data : ""; import_next_keyspace(&at, &line);)
-        surplus -= 2 * line.keys;
+    bool is_known = !reply_is_error(reply) && reply_text(reply, &info);
+    if (is_known)
+        model_build_figures(&its, info);
     freeReplyObject(reply);
-    return is_known && surplus > 0;
+    return is_known && own.keys > 2 * its.keys;
 }
 
 /* A replica may have data that the import would miss: keys that its primary has lost, or documents
@@ -375,15 +355,18 @@ void import_open_source(struct import *import, const struct address *address, un
     import->source = cli_connection_database(&import->reader, address, database);
 }
 
+/* Counts the keys in the lines of INFO keyspace: dbN:keys=... */
 static void import_read_keyspace(struct import *import, const char *info)
 {
-    struct import_keyspace line;
-    while (import_next_keyspace(&info, &line)) {
-        struct cli_database *database =
-            cli_databases_find(&import->databases, import->cli, line.database);
-        database->keys += line.keys;
-        import->lasting += database->copied ? line.keys - line.expires : 0;
-        import->room.expiring |= line.expires > 0;
+    for (const char *at = info; (at = strstr(at, "\ndb")) != NULL; at++) {
+        unsigned number;
+        long long keys, expires = 0;
+        if (sscanf(at + 1, "db%u:keys=%12lld,expires=%12lld", &number, &keys, &expires) < 2)
+            continue;
+        struct cli_database *database = cli_databases_find(&import->databases, import->cli, number);
+        database->keys += keys;
+        import->lasting += database->copied ? keys - expires : 0;
+        import->room.expiring |= expires > 0;
     }
 }
 

@@ -23,7 +23,7 @@ bool key_comparison_add(struct key_comparison *comparison, struct bytes info, in
     }
     comparison->has_both = true;
     if (!replica->link_up ||
-        (!comparison->ignores_maxmemory && model_evict_alike(primary, replica)))
+        (!comparison->ignores_maxmemory && model_are_full_caches(primary, replica)))
         return false;
     int64_t distance = model_keys_in_doubt(primary, replica);
     if (distance < comparison->distance) {

@@ -386,11 +386,10 @@ static bool lost_keys_is_pending(
 static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    enum { WRITE_BYTES = 7 }; /* for each key, at least */
     int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
     return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 && missing > FEW &&
            missing > seen->keys / FEW_OF &&
-           recovery_count_rolled_back(seen, node) >= WRITE_BYTES * missing;
+           recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing;
 }
 
 /* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of

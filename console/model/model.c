@@ -117,11 +117,9 @@ const char *model_opinion_text(enum model_opinion opinion)
     return texts[opinion];
 }
 
-/* A key takes at least 7 bytes in the stream. */
 int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b)
 {
-    enum { KEY_BYTES = 7 };
-    return llabs(a->offset - b->offset) / KEY_BYTES + a->keys_margin + b->keys_margin;
+    return llabs(a->offset - b->offset) / MODEL_KEY_BYTES + a->keys_margin + b->keys_margin;
 }
 
 int64_t model_missing_between(
@@ -175,7 +173,7 @@ int64_t model_misplaced_keys(const struct model *model, const struct model_node 
     return primary != NULL ? model_count_misplaced(primary, replica) : 0;
 }
 
-bool model_evict_alike(const struct model_figures *primary, const struct model_figures *replica)
+bool model_are_full_caches(const struct model_figures *primary, const struct model_figures *replica)
 {
     return primary->evicted > 0 && replica->evicted > 0 && primary->memory_max > 0 &&
            replica->memory_max >= primary->memory_max;
@@ -185,7 +183,7 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
     if (primary == NULL || (!model_node_ignores_maxmemory(replica) &&
-                               model_evict_alike(&primary->figures, &replica->figures)))
+                               model_are_full_caches(&primary->figures, &replica->figures)))
         return 0;
     int64_t misplaced = model_count_misplaced(primary, replica);
     if (misplaced > 0)

@@ -23,6 +23,7 @@ enum {
     MODEL_NOBODY = -1,
     MODEL_KEYS_UNKNOWN = -1,
     MODEL_REPLICAS_MAX = 64, /* of one shard, in the shard's list */
+    MODEL_KEY_BYTES = 7,     /* the least that a key takes up in the replication stream */
 };
 
 /* One slot, as merged from all views. Its owner is the node that claims it with the highest config
@@ -159,11 +160,12 @@ int64_t model_last_seen_age(const struct model *model, const struct model_node *
  * of all its other slots, and then follows the new primary without copying its data. 0: none, or
  * not known. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica);
-/* Whether both nodes are full caches, and the replica is no smaller. If it evicts keys by itself
- * (replica-ignore-maxmemory no), they then have different keys, and none count as missing. */
-bool model_evict_alike(const struct model_figures *primary, const struct model_figures *replica);
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
+    const struct model_figures *primary, const struct model_figures *replica);
+/* Whether both nodes are full caches, and the replica is no smaller. If it evicts keys by itself
+ * (replica-ignore-maxmemory no), they then have different keys, and none count as missing. */
+bool model_are_full_caches(
     const struct model_figures *primary, const struct model_figures *replica);
 /* An upper bound on the keys created or deleted between these two answers of one shard. */
 int64_t model_keys_in_doubt(const struct model_figures *a, const struct model_figures *b);

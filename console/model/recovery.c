@@ -251,7 +251,7 @@ static enum recovery_copy recovery_copy_of(
                      : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
                            recovery_was_incomplete(&primary->last_seen, &own);
     lacks |= recovery_is_behind(model, primary, replica);
-    lacks |= figures->evicted > 0 && !model_evict_alike(&primary->figures, figures) &&
+    lacks |= figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
              strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
     lacks |=

@@ -64,7 +64,7 @@ struct moving_slot {
     unsigned old_views;  /* that have arrived too late */
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
     unsigned keys_found; /* how often the source still had keys when the slot was closed */
-    int listener;        /* the node that step_gossip_await is waiting for */
+    int awaited;         /* the node that step_gossip_await is waiting for */
     int64_t taken_at;    /* client_now() when that wait began */
     unsigned unanswered; /* other primaries that haven't answered yet */
     struct event *timer; /* calls next */

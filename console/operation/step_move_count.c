@@ -139,7 +139,7 @@ static void step_count_end(struct operation *operation)
             format_keys(&keys, count->missing), format_slots(&count->fewer).text, target, source);
         move->failing = count->are_lost = true;
         move->failed_at = move->target;
-    } else if (count->missing > 0 && count->is_disowned) {
+    } else if (count->is_disowned) {
         text_print(move->failure, sizeof move->failure,
             "%s of %s may be lost: %s has given up slots that it had just received",
             format_keys(&keys, count->missing), format_slots(&count->fewer).text, target);

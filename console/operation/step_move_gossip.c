@@ -39,7 +39,7 @@ static void step_gossip_on_view(
         return;
     }
     operation->move->silent[node] = reply == NULL;
-    slot->listener++;
+    slot->awaited++;
     step_gossip_ask(slot);
 }
 
@@ -48,11 +48,11 @@ static void step_gossip_ask(struct moving_slot *slot)
     static const struct bytes argv[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
     const struct plan *plan = &slot->operation->plan;
     const struct step_move *move = slot->operation->move;
-    for (; slot->listener < (int)plan->node_count; slot->listener++) {
-        const struct plan_node *node = &plan->nodes[slot->listener];
-        if (node->primary && node->keeps_unclaimed_slots && slot->listener != move->target &&
-            !move->silent[slot->listener]) {
-            step_move_slot_ask(slot, slot->listener, step_gossip_on_view, argv, 2);
+    for (; slot->awaited < (int)plan->node_count; slot->awaited++) {
+        const struct plan_node *node = &plan->nodes[slot->awaited];
+        if (node->primary && node->keeps_unclaimed_slots && slot->awaited != move->target &&
+            !move->silent[slot->awaited]) {
+            step_move_slot_ask(slot, slot->awaited, step_gossip_on_view, argv, 2);
             return;
         }
     }

@@ -270,14 +270,19 @@ Test(console_restore_interrupted, resumed_restore_reports_keys_that_were_refused
         slotctl_printed("and listed, before the restore was interrupted"), "%s", slotctl_output);
 }
 
-Test(console_restore_interrupted, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
+/* Backs up many keys with the value "saved". Returns the arguments that restore them. */
+static const char *back_up_many(struct node *node)
 {
-    struct node *node = node_start_owner("%s", at_once);
-    const char *restore =
-        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
     set_many(node, "saved");
     cr_assert_eq(
         slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    return scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
+}
+
+Test(console_restore_interrupted, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore = back_up_many(node);
     node_expect(node, "OK", "FLUSHALL");
     kill_after_some_keys(node, restore);
     node_expect(node, "OK", "FLUSHALL");
@@ -289,11 +294,7 @@ Test(console_restore_interrupted, resumed_restore_writes_the_keys_that_the_clust
 Test(console_restore_interrupted, resumed_restore_fails_if_a_primary_may_have_its_old_values_again)
 {
     struct node *node = node_start_owner("%s", at_once);
-    const char *restore =
-        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
-    set_many(node, "saved");
-    cr_assert_eq(
-        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    const char *restore = back_up_many(node);
     set_many(node, "old");
     node_expect(node, "OK", "SAVE");
     node_expect(node, "OK", "FLUSHDB");
