@@ -400,7 +400,7 @@ static void fix_print_end(const struct fix *fix)
             : notes   ? "; notes are repaired only if you name them"
                       : "");
     if (fix->cli->model->open > 0 && !others)
-        cli_print(fix->cli, "some slots are open, and seem to be moving. If that move has just "
+        cli_print(fix->cli, "some slots are open and seem to be moving. If their move has just "
                             "been interrupted, run slotctl fix again in 10 seconds\n");
     if (others && !fix->cli->options.dry_run &&
         (fix->arguments->count > 0 || !slot_set_is_empty(&fix->range)))

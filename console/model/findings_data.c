@@ -169,8 +169,8 @@ static void findings_find_last_copy(
                 format_duration(&uptime, primary->figures.uptime * 1000), finding->name);
             text_print(save.text, sizeof save.text,
                 "save the primary's keys, so that slotctl restore FILE --missing can add them "
-                "later, including any that clients had deleted since it wrote its file: redis-cli "
-                "-h %s -p %u --rdb FILE. Then ",
+                "later (this also brings back keys that were deleted after its last save): "
+                "redis-cli -h %s -p %u --rdb FILE. Then ",
                 primary->address.ip, primary->address.port);
         }
         finding_advise(finding,

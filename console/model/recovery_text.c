@@ -158,10 +158,11 @@ struct finding_text recovery_describe_loss(
     };
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
-    char loss[120];
+    char loss[160];
     text_print(loss, sizeof loss,
-        recovery->undoes_writes ? "all writes to %s since they were last connected are lost"
-                                : losses[recovery->copy],
+        recovery->undoes_writes
+            ? "all writes that %s has accepted since the replica was last connected are lost"
+            : losses[recovery->copy],
         name.text);
     bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
     text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,
