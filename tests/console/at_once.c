@@ -155,7 +155,7 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     struct node *b = cluster->nodes[1], *c = cluster->nodes[2];
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     const char *notice =
         scratch_printf("waiting: another program is moving slots to %d", node_port(b));
     int status;
@@ -176,7 +176,7 @@ Test(console_at_once, a_move_waits_while_a_third_node_imports_from_its_target, C
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     struct node *b = cluster->nodes[1], *c = cluster->nodes[2];
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     int status;
     node_expect(b, "OK", "ACL SETUSER default -client|list");
     node_expect(c, "OK", "CLUSTER SETSLOT 6000 IMPORTING %s", node_id(b));
@@ -196,7 +196,7 @@ Test(console_at_once, atomic_moves_of_redis_take_turns, LONG_TEST)
     setenv("SERVER", node_find_peer("redis-8.6"), 1);
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *source = cluster_owner_of_slot(cluster, 0);
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     int status, port = node_port(cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
     node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:100-199");
     pid_t pid = slotctl_start(output,
@@ -214,7 +214,7 @@ static void expect_last_slot_stays(const char *method)
     struct cluster *cluster = cluster_start(2, 0, "%s", "");
     struct node *source = cluster_owner_of_key(cluster, "{a}"),
                 *target = cluster_owner_of_key(cluster, "{b}");
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     int status, port = node_port(target);
     cr_assert_eq(
         slotctl("-p %d --move-method atomic reshard --to %d --range 8192-16380 --yes", port, port),
@@ -250,7 +250,7 @@ Test(console_at_once, a_reshard_from_two_nodes_is_undone_beginning_with_the_open
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *a = cluster->nodes[0], *b = cluster->nodes[1], *c = cluster->nodes[2];
     cluster_fill(cluster, "{a}", 3000); /* slot 15495 */
-    pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
+    pid_t pid = slotctl_start(scratch_path("reshard.out"),
         scratch_printf("-p %d --rate 100 reshard --to %d --range 10900,15495 --yes", node_port(a),
             node_port(a)));
     wait_until(LIMIT_MS, node_integer(a, "CLUSTER COUNTKEYSINSLOT 15495") > 0);

@@ -78,7 +78,7 @@ Test(atomic_moves, keys_are_counted)
 
     cluster_fill(cluster, "{f}", 3); /* slot 3168; the rate delays the next one by seconds */
     cluster_fill(cluster, "{b}", 1); /* slot 3300 */
-    const char *path = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *path = scratch_path("reshard.out");
     pid_t pid = slotctl_start(path, scratch_printf("%s 3168,3300", reshard));
     wait_until(LIMIT, node_integer(target, "CLUSTER COUNTKEYSINSLOT 3168") == 3);
     kill(pid, SIGSTOP);
@@ -155,7 +155,7 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     struct cluster *cluster = cluster_start(3, 0, config);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     cluster_fill(cluster, "k", KEYS);
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
     pid_t pid = start_reshard(cluster, output);
@@ -245,7 +245,7 @@ Test(atomic_moves, cancelled_move_does_not_fall_back)
 {
     struct cluster *cluster = cluster_start(2, 0, config);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     cluster_fill(cluster, "{06S}", 2); /* slot 0 */
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
     pid_t pid = start_reshard(cluster, output);
@@ -281,7 +281,7 @@ Test(atomic_moves, pairs_of_nodes_move_at_the_same_time, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(4, 0, "%scluster-allow-replica-migration no\n", config);
     struct node **nodes = cluster->nodes;
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     cluster_fill(cluster, "k", 4 * KEYS);
     for (int i = 0; i < 2; i++)
         node_expect(nodes[i], "OK", "CONFIG SET rdb-key-save-delay 600000000");
@@ -329,7 +329,7 @@ Test(atomic_moves, pairs_of_other_servers_lose_no_key, LONG_TEST)
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(4, 0, config);
     struct node **nodes = cluster->nodes;
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     cluster_fill(cluster, "k", 4 * KEYS);
     struct writer *writer = writer_start(
         cluster, &(struct writer_options){ .keys = 200, .reply_ms = (int)wait_limit(LIMIT) });
@@ -349,7 +349,7 @@ Test(atomic_moves, move_waits_for_a_replica_that_has_stalled)
     struct cluster *cluster = cluster_start(2, 0, "%srepl-diskless-sync-delay 0\n", config);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(target));
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     wait_until(LIMIT, node_info_is(replica, "master_link_status", "up"));
     cluster_fill(cluster, "k", KEYS);
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
@@ -392,7 +392,7 @@ static bool load_until(struct cluster *cluster, const char *path, const char *te
 Test(atomic_moves, watch_spreads_the_load_within_its_limit)
 {
     struct cluster *cluster = cluster_start(3, 0, config);
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
     int port = cluster_first_port(cluster), stayed = 0;
     cr_expect_eq(slotctl("-p %d rebalance --by load", port), 1);
     cr_expect(slotctl_printed("config set cluster-slot-stats-enabled yes"), "%s", slotctl_output);

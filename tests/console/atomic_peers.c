@@ -89,7 +89,7 @@ static void move_a_stream(struct cluster *cluster, struct node *source, struct n
 
 static const char *held_output(void)
 {
-    return scratch_printf("%s/output", scratch_folder());
+    return scratch_path("output");
 }
 
 /* The source must have keys. Its first job waits for a child process until release_job. */

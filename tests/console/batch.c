@@ -76,7 +76,7 @@ TEST_BOTH(console_batch, create_and_add_with_cluster_ports)
 /* Starts the node when slotctl waits for it. */
 static void launch_while_awaited(struct node *node, const char *command)
 {
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     int status;
     file_write_text(output, "");
     pid_t pid = slotctl_start(output, command);
@@ -327,7 +327,7 @@ Test(console_batch, passwords)
 
 static const char *write_script(const char *text)
 {
-    const char *path = scratch_printf("%s/script", scratch_folder());
+    const char *path = scratch_path("script");
     FILE *file = fopen(path, "w");
     cr_assert_not_null(file);
     cr_assert_geq(fputs(text, file), 0);
@@ -418,7 +418,7 @@ Test(console_batch, a_line_with_json_prints_its_own_document)
 
 Test(console_batch, lines_run_no_password_command)
 {
-    const char *mark = scratch_printf("%s/ran", scratch_folder());
+    const char *mark = scratch_path("ran");
     const char *script =
         write_script(scratch_printf("status --password-command 'touch %s; echo x'\n", mark));
     cr_expect_eq(slotctl("-p %d --read-only --dry-run batch %s", port_reserve(), script), 2, "%s",
@@ -651,7 +651,7 @@ Test(console_batch, up_and_down)
 {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     int port = port_reserve_row(6);
-    const char *dir = scratch_printf("%s/demo", scratch_folder());
+    const char *dir = scratch_path("demo");
     const char *up =
         scratch_printf("up --dir %s --port %d --server '%s'", dir, port, server_path());
     cr_expect_eq(slotctl("%s --dry-run", up), 0, "%s", slotctl_output);
@@ -667,7 +667,7 @@ Test(console_batch, up_and_down)
     cr_expect_eq(slotctl("%s", up), 0, "the second time it runs already: %s", slotctl_output);
     cr_expect(slotctl_printed("is already running"), "%s", slotctl_output);
 
-    const char *other = scratch_printf("%s/other", scratch_folder());
+    const char *other = scratch_path("other");
     cr_expect_eq(
         slotctl("up --dir %s --port %d --server '%s' --yes", other, port, server_path()), 1);
     cr_expect(slotctl_printed(scratch_printf("port %d is in use", port)), "%s", slotctl_output);
@@ -679,7 +679,7 @@ Test(console_batch, up_and_down)
     cr_expect_eq(slotctl("down --dir %s --yes", dir), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("wasn't running"), "%s", slotctl_output);
 
-    const char *moved = scratch_printf("%s/moved", scratch_folder());
+    const char *moved = scratch_path("moved");
     cr_assert_eq(rename(dir, moved), 0);
     cr_expect_eq(slotctl("up --dir %s --yes", moved), 0, "the cluster comes back with its data: %s",
         slotctl_output);
@@ -693,7 +693,7 @@ Test(console_batch, up_and_down)
 Test(console_batch, up_brings_a_failed_primary_back)
 {
     int port = port_reserve_row(6);
-    const char *dir = scratch_printf("%s/up", scratch_folder());
+    const char *dir = scratch_path("up");
     const char *up =
         scratch_printf("up --dir %s --port %d --server '%s'", dir, port, server_path());
     cr_assert_eq(slotctl("%s", up), 0, "%s", slotctl_output);
@@ -709,12 +709,12 @@ Test(console_batch, up_brings_a_failed_primary_back)
 Test(console_batch, up_says_what_a_failure_leaves_running)
 {
     int port = port_reserve_row(6);
-    const char *server = scratch_printf("%s/server", scratch_folder());
-    const char *dir = scratch_printf("%s/up", scratch_folder());
+    const char *server = scratch_path("server");
+    const char *dir = scratch_path("up");
     const char *down = scratch_printf("down --dir %s", dir);
     file_write_text(server, "#!/bin/sh\necho no data\n");
     cr_assert_eq(chmod(server, 0700), 0);
-    const char *alone = scratch_printf("%s/alone", scratch_folder());
+    const char *alone = scratch_path("alone");
     cr_expect_eq(slotctl("up --dir %s --port %d --server %s", alone, port, server), 1);
     cr_expect(slotctl_printed("has exited; its log ends with: no data"), "%s", slotctl_output);
     file_write_text(server, scratch_printf("#!/bin/sh\ncase $PWD in *%d) echo no room; exit 1;; "
@@ -742,7 +742,7 @@ Test(console_batch, nothing_else_reads_the_input_of_a_batch)
         "--password-command 'cat >/dev/null; echo word' batch -" };
     struct node *node = node_start_owner(""), *source = node_start("%s", "");
     node_expect(node, "OK", "ACL SETUSER ann on nopass ~* +@all");
-    folder_make(scratch_printf("%s/slotctl", scratch_folder()));
+    folder_make(scratch_path("slotctl"));
     file_write_text(scratch_printf("%s/slotctl/config", scratch_folder()),
         scratch_printf("[source]\nnodes = %s\nuser = default\n"
                        "password-command = cat >/dev/null; echo word\n",
@@ -810,8 +810,8 @@ static bool catches_sigterm(pid_t pid)
 Test(console_batch, an_interrupted_success_ends_the_batch)
 {
     struct node *node = node_start_owner("");
-    const char *output = scratch_printf("%s/output", scratch_folder());
-    const char *recording = scratch_printf("%s/a.rec", scratch_folder());
+    const char *output = scratch_path("output");
+    const char *recording = scratch_path("a.rec");
     const char *script = write_script(scratch_printf("record %s\nexec SET a 1\n", recording));
     int status;
     pid_t pid = slotctl_start(output, scratch_printf("-p %d batch %s", node_port(node), script));

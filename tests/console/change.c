@@ -198,7 +198,7 @@ Test(console_change, removes_a_node_that_is_down)
  * status. */
 static int interrupt_reshard(struct cluster *cluster, int signal_number)
 {
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     cluster_fill(cluster, "key:", 8000);
     pid_t pid = slotctl_start(output,
         scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", cluster_first_port(cluster),
@@ -468,9 +468,9 @@ static pid_t begin_reshard(struct cluster *cluster, int port)
     cluster_fill(cluster, "key:", 8000);
     const char *rate = slotctl_add_ballast(cluster, 250);
     slotctl_wait_clean(cluster);
-    pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
-        scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", port, rate,
-            node_id(cluster->nodes[2])));
+    pid_t pid = slotctl_start(
+        scratch_path("reshard.out"), scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes",
+                                         port, rate, node_id(cluster->nodes[2])));
     wait_until(30000, has_moved_some(cluster));
     return pid;
 }
@@ -584,7 +584,7 @@ Test(console_change, reshard_whose_source_is_replaced, LONG_TEST)
     node_expect(source, "OK", "SET %s old", key);
     wait_until(30000, node_integer(successor, "DBSIZE") == 1);
     node_expect(target, "OK", "CLIENT PAUSE 120000 WRITE");
-    pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
+    pid_t pid = slotctl_start(scratch_path("reshard.out"),
         scratch_printf("-p %d reshard --to %s --range %u --yes", node_port(target), node_id(target),
             slot_of_key(bytes_of(key))));
     wait_until(30000, strstr(node_text(target, "CLIENT LIST"), "cmd=restore-asking") != NULL);

@@ -30,7 +30,7 @@ Test(completion, bash)
                                  "COMP_WORDS=($1 batch scr) COMP_CWORD=2\n"
                                  "_slotctl\n"
                                  "echo \"${COMPREPLY[*]}\"\n";
-    const char *path = scratch_printf("%s/script", scratch_folder()), *output;
+    const char *path = scratch_path("script"), *output;
     file_write_text(path, script);
     cr_expect_eq(shell_run(LIMIT_MS, &output, "bash %s %s %s", path, console_path(),
                      conf_path("slotctl.bash-completion")),

@@ -121,7 +121,7 @@ Test(console_confirmation, a_target_that_has_filled_up_invalidates_it, CASE_TEST
 Test(console_confirmation, an_earlier_line_of_a_batch_does_not_invalidate_it, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
-    const char *path = scratch_printf("%s/batch", scratch_folder());
+    const char *path = scratch_path("batch");
     file_write_text(
         path, scratch_printf("config set maxmemory 1gb --yes\nreshard --to %d --range 0\n",
                   node_port(cluster->nodes[1])));

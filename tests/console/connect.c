@@ -33,7 +33,7 @@ static void certificate_make(const char *name, const char *names, int days)
 static void certificates_begin(void)
 {
     const char *output;
-    certificates = scratch_printf("%s/tls", scratch_folder());
+    certificates = scratch_path("tls");
     int code = shell_run(20000, &output,
         "mkdir %s && cd %s && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
         "-days 90 -subj '/CN=Test issuer' -keyout ca.key -out ca.pem",
@@ -154,7 +154,7 @@ Test(console_connect, clusters_with_tls, LONG_TEST)
     cr_expect_eq(
         slotctl("%s --yes reshard --from %d --to %d --slots 10", options, ports[0], ports[1]), 0,
         "%s", slotctl_output);
-    const char *backup = scratch_printf("%s/backup", scratch_folder());
+    const char *backup = scratch_path("backup");
     cr_expect_eq(slotctl("%s backup %s", options, backup), 0, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("%s --yes restore --replace %s", options, backup), 0, "%s", slotctl_output);
@@ -177,7 +177,7 @@ Test(console_connect, clusters_with_tls, LONG_TEST)
     bool found = wait_for(10000, slotctl_finds(options, "certificate-expires", "warning",
                                      scratch_printf("certificate of %d expires in 8 d", ports[1])));
     cr_expect(found, "%s", slotctl_output);
-    const char *seen = scratch_printf("%s/watch", scratch_folder());
+    const char *seen = scratch_path("watch");
     pid_t watch = slotctl_start(seen, scratch_printf("%s watch", options));
     cr_expect(wait_for(10000, file_exists(seen) && strstr(file_read(seen, NULL), "  the certif")));
     use_certificate(nodes[1], "old");
@@ -365,7 +365,7 @@ TEST_BOTH(console_connect, redirects_to_unknown_hosts_are_followed)
 
 static void config_write(const char *text)
 {
-    folder_make(scratch_printf("%s/slotctl", scratch_folder()));
+    folder_make(scratch_path("slotctl"));
     file_write_text(scratch_printf("%s/slotctl/config", scratch_folder()), text);
     setenv("XDG_CONFIG_HOME", scratch_folder(), 1);
 }
@@ -373,7 +373,7 @@ static void config_write(const char *text)
 Test(console_connect, named_clusters)
 {
     struct node *node = node_start_owner(""), *source = node_start("requirepass word\n");
-    const char *secret = scratch_printf("%s/secret", scratch_folder());
+    const char *secret = scratch_path("secret");
     file_write_text(secret, "pass word\n");
     cr_assert_eq(chmod(secret, 0600), 0);
     node_expect(node, "OK", "ACL SETUSER ann on %s ~* +@all", ">pass word");
@@ -415,8 +415,7 @@ Test(console_connect, named_clusters)
 /* A truncated password is a different password, and the rest of a long comment is not a setting. */
 Test(console_connect, passwords_and_settings_are_never_cut)
 {
-    const char *most = scratch_printf("%0511d", 0),
-               *file = scratch_printf("%s/word", scratch_folder());
+    const char *most = scratch_printf("%0511d", 0), *file = scratch_path("word");
     int port = node_port(node_start_owner(""));
     cr_assert_eq(slotctl("-p %d --yes exec CONFIG SET requirepass %s", port, most), 0);
     file_write_text(file, most);
@@ -508,7 +507,7 @@ Test(console_connect, errors_repeat_no_passwords)
         { "--yes exec ACL SETUSER ann '#s3cr3t'", "modifier" },
     };
     const char *port = scratch_printf("-p %d", node_port(node_start_owner("")));
-    const char *batch = scratch_printf("%s/batch", scratch_folder());
+    const char *batch = scratch_path("batch");
     config_write("");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         expect_error_without_password(scratch_printf("%s %s", port, rows[i][0]), rows[i][1]);
@@ -545,7 +544,7 @@ static void errors_of_servers_repeat_no_passwords(void)
             scratch_printf("-p %d --yes %s", port, rows[i][0]), rows[i][1]);
 
     /* This password isn't on the command line. */
-    const char *file = scratch_printf("%s/a.rec", scratch_folder());
+    const char *file = scratch_path("a.rec");
     setenv("SLOTCTL_AUTH", "s3cr3t", 1);
     expect_error_without_password(scratch_printf("-p %d exec PING", port), "unknown command");
     expect_error_without_password(
@@ -559,7 +558,7 @@ TEST_PEERS(console_connect, errors_of_servers_repeat_no_passwords)
 Test(console_connect, files_that_others_can_change_are_refused)
 {
     int port = node_port(node_start_owner(""));
-    const char *folder = scratch_printf("%s/slotctl", scratch_folder());
+    const char *folder = scratch_path("slotctl");
     const char *file = scratch_printf("%s/config", folder);
     config_write(scratch_printf("[a]\nnodes = 127.0.0.1:%d\npassword-command = echo x\n", port));
     static const struct {
@@ -586,7 +585,7 @@ Test(console_connect, files_that_others_can_change_are_refused)
     cr_expect(slotctl_printed("belongs to another user"), "%s", slotctl_output);
 
     /* Names the program that up starts. */
-    const char *nodes = scratch_printf("%s/nodes", scratch_folder());
+    const char *nodes = scratch_path("nodes");
     cr_assert_eq(
         shell_run(SLOTCTL_LIMIT_MS, NULL,
             "mkdir %s; echo /bin/true >%s/server; chmod 666 %s/server", nodes, nodes, nodes),
@@ -664,7 +663,7 @@ static void list_commands(const json_t *rows, const char *flag, FILE *file)
 Test(console_connect, read_only_agrees_with_the_flags_of_commands)
 {
     int port = node_port(node_start_owner(""));
-    const char *path = scratch_printf("%s/script", scratch_folder());
+    const char *path = scratch_path("script");
     json_t *commands = slotctl_json(0, "-p %d exec COMMAND", port);
     for (int writes = 0; writes < 2; writes++) {
         FILE *file = fopen(path, "w");
@@ -694,7 +693,7 @@ Test(console_connect, a_link_into_a_folder_that_others_can_change_is_refused)
                      scratch_folder()),
         0);
     cr_expect_eq(slotctl("@a exec PING"), 0, "%s", slotctl_output);
-    cr_assert_eq(chmod(scratch_printf("%s/open", scratch_folder()), 0777), 0);
+    cr_assert_eq(chmod(scratch_path("open"), 0777), 0);
     cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
     cr_expect(slotctl_printed("chmod go-w"), "%s", slotctl_output);
 }

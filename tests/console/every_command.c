@@ -219,7 +219,7 @@ static struct run start_run(void)
 {
     static const char config[] = "cluster-enabled yes\n";
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
-    const char *folder = scratch_printf("%s/every", scratch_folder());
+    const char *folder = scratch_path("every");
     struct node *single = node_start("%s", "");
     node_expect(single, "OK", "SAVE");
     struct run run = { .cluster = cluster,
@@ -246,8 +246,7 @@ Test(every_command, dry_run_changes_nothing_and_json_is_documented)
 static void check_read_only(const struct row *row, void *context)
 {
     struct run *run = context;
-    const char *folder = run->values[5],
-               *remembered = scratch_printf("%s/slotctl", scratch_folder());
+    const char *folder = run->values[5], *remembered = scratch_path("slotctl");
     int port = cluster_first_port(run->cluster);
     if (row->flags & LINES)
         return;

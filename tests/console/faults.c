@@ -41,7 +41,7 @@ static void start_other(void)
 
 static const char *backup_folder(void)
 {
-    return scratch_printf("%s/backup", scratch_folder());
+    return scratch_path("backup");
 }
 
 static void start_cluster(void)
@@ -370,7 +370,7 @@ static void run_case(int operation, enum fault fault, int n, int after_ms, int l
     struct roles roles = { .n = n, .source = primary(n), .target = primary(n + 1) };
     const char *line = operations[operation].line(&roles);
     const char *what = scratch_printf("%s, %s after %d ms", line, fault_names[fault], after_ms);
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     int status = 0;
     unlink(output); /* of the last case */
     pid_t pid = slotctl_start(

@@ -73,7 +73,7 @@ Test(console_findings, status_and_check_agree, VARIANT_TEST)
     cr_expect_eq(slotctl("-p %d check --quiet --hot-keys", port), 0, "%s", slotctl_output);
     cr_expect_str_empty(slotctl_output);
     cr_expect_eq(slotctl("-p %d status --quiet --watch", port), 2, "%s", slotctl_output);
-    const char *script = scratch_printf("%s/script", scratch_folder());
+    const char *script = scratch_path("script");
     file_write_text(script, "check --quiet\n");
     wait_until(FINDING_LIMIT_MS, slotctl("-p %d --json batch %s", port, script) == 0);
     cr_expect(slotctl_printed("\"results\": ["), "%s", slotctl_output);
@@ -312,7 +312,7 @@ Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_
         "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\nenable-debug-command yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     int port = node_port(cluster->nodes[1]);
-    const char *file = scratch_printf("%s/saved.rdb", scratch_folder());
+    const char *file = scratch_path("saved.rdb");
     cluster_fill(cluster, "key:", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "SAVE");

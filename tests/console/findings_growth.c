@@ -55,7 +55,7 @@ Test(console_findings_growth, finds_what_grows_and_repeats, VARIANT_TEST)
 {
     cluster = cluster_start_mixed(1 << 1 | 1 << 4, 3, 1,
         "enable-debug-command yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 20000\n");
-    output = scratch_printf("%s/watch.out", scratch_folder());
+    output = scratch_path("watch.out");
     pid_t watch =
         slotctl_start(output, scratch_printf("-p %d watch --json", node_port(cluster->nodes[2])));
     cr_expect(
@@ -93,7 +93,7 @@ Test(console_findings_growth, finds_slow_nodes, LONG_TEST)
 {
     enum { SLOW_LIMIT_MS = 120000 };
     cluster = cluster_start_mixed(1 << 1, 3, 0, "cluster-node-timeout 20000\n");
-    output = scratch_printf("%s/watch.out", scratch_folder());
+    output = scratch_path("watch.out");
     pid_t watch =
         slotctl_start(output, scratch_printf("-p %d watch --json", node_port(cluster->nodes[2])));
     cr_expect(wait_for(SLOW_LIMIT_MS, (stutter(), are_slow())), "%s", file_read(output, NULL));

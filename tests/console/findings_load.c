@@ -44,7 +44,7 @@ static void start_cluster(int replicas_of_each, const char *config)
 Test(console_findings_load, finds_open_slots_but_no_move_that_goes_on, VARIANT_TEST)
 {
     enum { KEYS = 600 };
-    const char *tags[2], *output = scratch_printf("%s/check.out", scratch_folder());
+    const char *tags[2], *output = scratch_path("check.out");
     int moved = 0;
     start_cluster(0, "");
     for (int n = 0; n < 2; n++) {

@@ -118,7 +118,7 @@ TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 /* The owner has the slot from the start, so that is no sign that the keys have moved. */
 Test(console_fix, an_unfinished_move_of_keys_left_behind_is_listed, VARIANT_TEST)
 {
-    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
     struct cluster *cluster = start_cluster("");
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
     int port = node_port(owner);
@@ -189,7 +189,7 @@ Test(console_fix, valkey_takes_over_with_keys_left_behind_only_if_the_loss_is_ac
     struct node *owner = cluster_owner_of_key(cluster, "{a}"),
                 *other = cluster_owner_of_key(cluster, "{b}"),
                 *replica = cluster_replica_of(cluster, other);
-    const char *file = scratch_printf("%s/saved.rdb", scratch_folder());
+    const char *file = scratch_path("saved.rdb");
     int port = node_port(owner);
     node_expect(other, "OK", "SET {b}:own value");
     leave_key(other, owner, "{a}:left", "value");
@@ -349,8 +349,7 @@ static void writes_of_a_cut_off_primary_can_be_saved(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "appendonly yes\n");
     struct node *old = cluster->nodes[0], *replica = cluster_replica_of(cluster, old);
-    const char *key = cluster_find_key(cluster, old),
-               *file = scratch_printf("%s/saved.rdb", scratch_folder());
+    const char *key = cluster_find_key(cluster, old), *file = scratch_path("saved.rdb");
     int port = node_port(cluster->nodes[1]);
     node_expect(old, "OK", "SET %s value", key);
     wait_until(20000, node_in_sync(replica, old));
@@ -415,7 +414,7 @@ static void killed_reshard_is_repaired(void)
 {
     enum { KEYS = 20000 };
     struct cluster *cluster = cluster_start(3, 0, "");
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     int port = cluster_first_port(cluster), status;
     cluster_fill(cluster, "key:", KEYS);
     pid_t pid =

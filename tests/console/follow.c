@@ -242,7 +242,7 @@ Test(console_follow, changes_at_the_prompt_stop_the_import, CASE_TEST)
 Test(console_follow, resume_prints_the_command_that_starts_over, VARIANT_TEST)
 {
     struct node *source = node_start("%s", quick_sync);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
     start_single_target();
     int port = cluster_first_port(target);
     node_expect(source, "OK", "SET a old");

@@ -507,7 +507,7 @@ static void expect_restart_to_be_reported(
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
     struct node *target = cluster->nodes[1];
-    const char *path = scratch_printf("%s/restart.out", scratch_folder());
+    const char *path = scratch_path("restart.out");
     int port = cluster_first_port(cluster), status;
     cluster_fill(cluster, "key:", 20000);
     pid_t reshard = slotctl_start(path,
@@ -550,7 +550,7 @@ Test(console_interrupted, resume_fails_if_keys_are_lost_although_all_slots_move,
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    const char *path = scratch_printf("%s/resume.out", scratch_folder());
+    const char *path = scratch_path("resume.out");
     const char *slowly = scratch_printf("-p %d --rate 500 --yes", node_port(target));
     int status;
     cluster_fill(cluster, "{06S}", 4000);

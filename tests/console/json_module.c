@@ -13,7 +13,7 @@ static const char *valkey, *with_module;
 static void json_begin(void)
 {
     nodes_begin();
-    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
 }
 
 TestSuite(json_module, .init = json_begin, .fini = nodes_end, .timeout = 120);
@@ -276,7 +276,7 @@ static void expect_module_file(struct node *node)
 
 Test(json_module, files_of_both_formats_are_loaded_restored_and_imported)
 {
-    const char *path = scratch_printf("%s/dump.rdb", scratch_folder());
+    const char *path = scratch_path("dump.rdb");
     write_module_file(path, 0, (struct bytes){ tree, sizeof(tree) - 1 });
     struct node *loaded = node_start("dir %s\n", scratch_folder());
     struct node *node = node_start_owner("%s", "");

@@ -65,7 +65,7 @@ static struct node *start_debuggable_node(void)
  * because the node drops the answers to its CLUSTER MEET. */
 static pid_t suspend_add(struct cluster *cluster, struct node *node)
 {
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     node_expect(node, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER 1"); /* PONG */
     pid_t pid = slotctl_start(
         output, scratch_printf("-p %d --yes add %s --to %d", cluster_first_port(cluster),
@@ -81,7 +81,7 @@ static const char *continue_add(pid_t pid)
 {
     kill(pid, SIGCONT);
     waitpid(pid, NULL, 0);
-    return file_read(scratch_printf("%s/output", scratch_folder()), NULL);
+    return file_read(scratch_path("output"), NULL);
 }
 
 /* The two keep their IDs and know each other, so that the plan still seems to apply to them. */
@@ -456,7 +456,7 @@ Test(console_membership, an_aborted_save_does_not_allow_a_full_sync, VARIANT_TES
 {
     struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\nsave 3600 1\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
-    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *output = scratch_path("output");
     int port = node_port(replica), status;
     cluster_fill(cluster, "key:", 1000);
     wait_until(20000, node_in_sync(replica, primary));

@@ -91,7 +91,7 @@ Test(console_nodes, call_prints_values_with_nul_bytes_whole)
 Test(console_nodes, demo_load_ends_with_its_file)
 {
     struct cluster *cluster = start_cluster();
-    const char *file = scratch_printf("%s/pid", scratch_folder());
+    const char *file = scratch_path("pid");
     pid_t load = fork();
     if (load == 0) {
         execl("tests/tool/demo-load", "demo-load", console_path(), node_address(cluster->nodes[0]),
@@ -204,8 +204,8 @@ static void expect_events_of_findings(struct cluster *cluster, const char *outpu
 static void watch_prints_events_as_lines(void)
 {
     struct cluster *cluster = start_cluster();
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
-    const char *states = scratch_printf("%s/status.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
+    const char *states = scratch_path("status.out");
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[1]);
     const char *primary = scratch_printf("primary  %s", node_address(replica));
     int port = cluster_first_port(cluster), status;
@@ -288,7 +288,7 @@ static void rolling_command_meets_only_replicas(void)
 {
     struct cluster *cluster = start_cluster();
     int port = cluster_first_port(cluster), replicas = 0;
-    const char *roles = scratch_printf("%s/roles", scratch_folder());
+    const char *roles = scratch_path("roles");
     cr_expect_eq(slotctl("-p %d --yes rolling sh -c 'redis-cli -p {port} role | head -n 1 >>%s'",
                      port, roles),
         0, "%s", slotctl_output);
@@ -331,7 +331,7 @@ Test(console_nodes, rolling_runs_nothing_if_a_primary_has_no_replica, VARIANT_TE
     struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
     struct node *replica = cluster_add_node(cluster, NULL);
     int port = cluster_first_port(cluster);
-    const char *touched = scratch_printf("%s/touched", scratch_folder());
+    const char *touched = scratch_path("touched");
     cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(replica), port), 0, "%s",
         slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes rolling touch %s", port, touched), 1, "%s", slotctl_output);
@@ -366,7 +366,7 @@ static void rolling_warns_no_other_console(void)
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[1]);
     int port = cluster_first_port(cluster), status;
     int other = node_port(cluster_replica_of(cluster, cluster->nodes[0]));
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
     slotctl_wait_clean(cluster);
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch --json", port));
     wait_until(20000, file_size(output) > 0);
@@ -430,7 +430,7 @@ static void new_nodes_warn_no_other_console(void)
     struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
     struct node *primary = cluster->nodes[0], *nodes[3];
     int port = node_port(cluster->nodes[1]), status;
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
     cluster_fill(cluster, "key:", KEYS);
     for (int i = 0; i < 3; i++)
         nodes[i] = node_start("cluster-enabled yes\nmaxmemory-policy "
@@ -569,7 +569,7 @@ static void import_copies_all_keys(void)
         slotctl("-p %d --yes import redis://reader:x@%s", port, node_address(other->nodes[0])), 3);
     cr_expect(slotctl_printed("CLUSTER NODES fails"), "%s", slotctl_output);
     /* Roles change in the source meanwhile. */
-    const char *output = scratch_printf("%s/import.out", scratch_folder());
+    const char *output = scratch_path("import.out");
     int status;
     pid_t pid =
         slotctl_start(output, scratch_printf("-p %d --yes import 127.0.0.1:%d --match 'old:*'",
@@ -679,7 +679,7 @@ Test(console_nodes, import_notices_a_move_that_begins_meanwhile)
     struct node *first = from->nodes[!in_order], *second = from->nodes[in_order];
     struct node *to = node_start_owner("");
     const char *key = cluster_find_key(from, second);
-    const char *output = scratch_printf("%s/import.out", scratch_folder());
+    const char *output = scratch_path("import.out");
     int slot = (int)node_integer(second, "CLUSTER KEYSLOT %s", key), status;
     node_expect(first, "OK", "SET %s x", cluster_find_key(from, first));
     node_expect(second, "OK", "SET %s moved", key);

@@ -27,7 +27,7 @@ static void choose_server(const char *name)
     if (access(path, X_OK) != 0)
         cr_skip_test("there is no %s: `make deps` could not fetch it", path);
     setenv("SERVER", path, 1);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
 }
 
 #define expect_done(...) cr_assert_eq(slotctl(__VA_ARGS__), 0, "%s", slotctl_output)
@@ -157,7 +157,7 @@ static void import_keys(void)
  * Redis 8.6 saves in a new format. */
 static void restore_all_keys(void)
 {
-    const char *folder = scratch_printf("%s/backup", scratch_folder());
+    const char *folder = scratch_path("backup");
     expect_done("-p %d --yes config set repl-diskless-sync-delay 0", port);
     expect_done("-p %d exec HSET hash a 1 b 2", port);
     expect_done("-p %d exec HEXPIRE hash 1000 FIELDS 1 a", port);
@@ -175,7 +175,7 @@ static void restore_all_keys(void)
 
 static void watch_a_failover(void)
 {
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
     int status;
     pid_t pid = slotctl_start(output, scratch_printf("-p %d watch", port));
     wait_until(20000, file_size(output) > 0);
@@ -187,7 +187,7 @@ static void watch_a_failover(void)
 
 static void start_local_nodes(void)
 {
-    const char *folder = scratch_printf("%s/up", scratch_folder());
+    const char *folder = scratch_path("up");
     int first = port_reserve_row(3);
     expect_done("up --dir %s --nodes 3 --replicas 0 --port %d --server %s --yes", folder, first,
         server_path());
@@ -228,7 +228,7 @@ Test(console_peers, reshard_waits_for_replicas_of_valkey, LONG_TEST)
     choose_server("valkey");
     create_cluster();
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[1]);
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     int status;
     node_pause(replica);
     pid_t pid =
@@ -278,7 +278,7 @@ Test(console_peers, a_replica_that_reconnects_during_a_move_learns_of_it, LONG_T
     attach_replica(replica);
     node_expect(replica, "OK", "SAVE"); /* after a full sync, Valkey repeats the open slots */
     node_kill(replica);
-    pid_t pid = start_slow_move(scratch_printf("%s/reshard.out", scratch_folder()), "15495");
+    pid_t pid = start_slow_move(scratch_path("reshard.out"), "15495");
     node_restart(replica);
     wait_until(20000, strstr(cluster_nodes_line(replica, replica), "[15495-<-") != NULL);
     kill(pid, SIGKILL);
@@ -292,7 +292,7 @@ Test(console_peers, a_replica_that_reconnects_during_a_move_learns_of_it, LONG_T
 
 Test(console_peers, a_move_stops_if_a_new_replica_cannot_learn_of_it, LONG_TEST)
 {
-    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *output = scratch_path("reshard.out");
     struct node *replica = start_cluster_and_valkey_node();
     int status;
     cluster_meet_node(cluster, replica);
@@ -332,7 +332,7 @@ Test(console_peers, keys_that_a_new_replica_deletes_are_reported, LONG_TEST)
 #define TEST_WITH_VALKEY(name)                                                                     \
     Test(console_peers, name)                                                                      \
     {                                                                                              \
-        setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);                 \
+        setenv("XDG_STATE_HOME", scratch_path("state"), 1);                                        \
         name();                                                                                    \
     }                                                                                              \
     Test(console_peers, name##_valkey, LONG_TEST)                                                  \
@@ -549,7 +549,7 @@ static void expect_two_databases(struct cluster *copy)
 
 static void all_databases_are_copied(void)
 {
-    const char *folder = scratch_printf("%s/backup", scratch_folder());
+    const char *folder = scratch_path("backup");
     static const char config[] = "cluster-databases 4\nrepl-diskless-sync-delay 0\n";
     struct node *old = node_start(""), *one = node_start_owner("");
     struct cluster *first = cluster_start(2, 0, "%s", config);

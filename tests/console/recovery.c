@@ -333,7 +333,7 @@ Test(console_recovery, check_notices_that_the_last_copy_is_deleted_while_it_runs
     cluster = cluster_start(
         1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\nappendonly yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
-    const char *output = scratch_printf("%s/check", scratch_folder());
+    const char *output = scratch_path("check");
     cluster_fill(cluster, "k", KEYS);
     slotctl_wait_clean(cluster);
     node_expect(replica, "OK", "CONFIG SET masterauth new");
@@ -386,7 +386,7 @@ Test(console_recovery, lost_keys_are_reported)
     const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
     cr_expect(wait_for(20000, slotctl_finds(options, "nothing-saved", "warning", "in a restart")),
         "%s", slotctl_output);
-    const char *seen = scratch_printf("%s/watch", scratch_folder());
+    const char *seen = scratch_path("watch");
     pid_t watch = slotctl_start(seen, scratch_printf("%s --json watch", options));
     wait_until(20000, file_size(seen) > 0);
     struct terminal *terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
@@ -627,7 +627,7 @@ Test(console_recovery, a_stalled_replica_is_promoted_only_if_the_loss_is_accepte
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
     cluster_fill(cluster, "{b}", 1000);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/first", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("first"), 1);
     cr_assert_eq(slotctl("%s", failover), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("add --accept-loss"), "%s", slotctl_output);
 
@@ -641,7 +641,7 @@ Test(console_recovery, a_stalled_replica_is_promoted_only_if_the_loss_is_accepte
     wait_until(20000, strstr(node_text(other, "CLUSTER SHARDS"), offset) != NULL);
     node_kill(primary);
     node_resume(replica);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/second", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("second"), 1);
     wait_until(20000, !cluster_sees(other, replica, "fail") &&
                           node_info_is(replica, "master_link_status", "down"));
     cr_assert_eq(slotctl("%s", failover), 1, "%s", slotctl_output);

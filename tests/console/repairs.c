@@ -205,7 +205,7 @@ static bool has_begun(const char *output)
  * because a node dies. Returns whether it completed the repair anyway. */
 static bool interrupt_fix(const char *options, int signal)
 {
-    const char *output = scratch_printf("%s/fix.out", scratch_folder());
+    const char *output = scratch_path("fix.out");
     useconds_t after_us = (useconds_t)(random() % 50000);
     int status;
     unlink(output);

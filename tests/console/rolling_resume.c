@@ -84,11 +84,11 @@ Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same
 /* Starts a `rolling` for the replica whose command runs until the file "go" exists. */
 static pid_t start_slow_rolling(struct cluster *cluster)
 {
-    pid_t pid = slotctl_start(scratch_printf("%s/output", scratch_folder()),
+    pid_t pid = slotctl_start(scratch_path("output"),
         scratch_printf("-p %d --yes rolling --at %d timeout 60 sh -c 'cd %s; touch runs; until "
                        "test -e go; do sleep 0.02; done'",
             cluster_first_port(cluster), node_port(cluster->nodes[1]), scratch_folder()));
-    wait_until(SLOTCTL_LIMIT_MS, access(scratch_printf("%s/runs", scratch_folder()), F_OK) == 0);
+    wait_until(SLOTCTL_LIMIT_MS, access(scratch_path("runs"), F_OK) == 0);
     return pid;
 }
 
@@ -135,8 +135,7 @@ Test(console_rolling_resume, stops_when_a_shard_has_lost_its_keys, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
-    const char *flag = scratch_printf("%s/flag", scratch_folder()),
-               *output = scratch_printf("%s/output", scratch_folder());
+    const char *flag = scratch_path("flag"), *output = scratch_path("output");
     int status;
     cluster_fill(cluster, "k", 900);
     pid_t pid = slotctl_start(output,

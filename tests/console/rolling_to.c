@@ -33,8 +33,8 @@ static void start_old_cluster(const char *server, int primaries, const char *con
  * the exit code. */
 static int restart_for(const char *words, const char *program, const char *arguments)
 {
-    const char *output = scratch_printf("%s/output", scratch_folder());
-    const char *turn = scratch_printf("%s/turn", scratch_folder());
+    const char *output = scratch_path("output");
+    const char *turn = scratch_path("turn");
     struct writer *writer = writer_start(cluster,
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     int status;
@@ -111,7 +111,7 @@ static void increment_and_fail(struct node *replica)
 {
     increment(replica);
     if (replica == cluster->nodes[0])
-        file_write(scratch_printf("%s/turn.fail", scratch_folder()), "", 0);
+        file_write(scratch_path("turn.fail"), "", 0);
 }
 
 Test(console_rolling_to, the_need_for_a_full_sync_outlasts_a_failed_command, LONG_TEST)

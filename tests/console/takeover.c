@@ -38,7 +38,7 @@ static void moved_keys_outlive_the_target(void)
     enum { SLOTS = 300, KEYS = 200, VALUE = 100000 };
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
-    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    const char *output = scratch_path("reshard");
     int port = cluster_first_port(cluster), status = 0;
     char *value = random_text(VALUE);
     for (int i = 0, made = 0; made < KEYS; i++) {
@@ -89,7 +89,7 @@ static void expect_move_to_wait_for_replica(int of, const char *method, const ch
     cluster_meet_node(cluster, sibling);
     wait_until(
         20000, strcmp(node_text(sibling, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
-    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    const char *output = scratch_path("reshard");
     int port = cluster_first_port(cluster), status = 0;
     cluster_fill(cluster, "k", 1000);
     slotctl_wait_clean(cluster);
@@ -130,7 +130,7 @@ Test(console_takeover, a_move_waits_for_a_replica_that_was_added_meanwhile, LONG
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-replica-validity-factor 0\n");
     struct node *target = cluster->nodes[1], *replica = cluster_add_node(cluster, NULL);
-    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    const char *output = scratch_path("reshard");
     slotctl_add_ballast(cluster, 0);
     cluster_meet_node(cluster, replica);
     wait_until(20000, cluster_sees(replica, target, "master"));
@@ -153,7 +153,7 @@ Test(console_takeover, a_move_stops_if_its_source_has_lost_its_append_only_file,
     struct cluster *cluster = cluster_start(2, 1, "cluster-node-timeout 60000\nappendonly yes\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
                 *replica = cluster_replica_of(cluster, source);
-    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    const char *output = scratch_path("reshard");
     int status = 0;
     slotctl_add_ballast(cluster, 0);
     slotctl_wait_clean(cluster);
@@ -204,7 +204,7 @@ static void expect_loss_to_be_reported(const char *slots)
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
                 *replica = cluster_replica_of(cluster, target);
-    const char *output = scratch_printf("%s/reshard", scratch_folder());
+    const char *output = scratch_path("reshard");
     int port = cluster_first_port(cluster);
     cluster_fill(cluster, "k", 10000);
     node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
@@ -430,7 +430,7 @@ static void letters_survive_nodes_that_leave(void)
     node_expect(first, "OK", "CLUSTER REPLICATE %s", node_id(last));
     cr_expect(
         wait_for(30000, strcmp(letter_of(cluster, 2, first), others) == 0), "%s", slotctl_output);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/another-machine", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("another-machine"), 1);
     cr_expect_str_eq(letter_of(cluster, 1, heir), letter, "%s", slotctl_output);
     cr_expect_str_eq(letter_of(cluster, 1, last), others, "%s", slotctl_output);
 }
@@ -446,7 +446,7 @@ Test(console_takeover, other_machines_get_the_letters_from_a_dashboard)
     int port = node_port(second), first = cluster_first_port(cluster);
     struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), port);
     terminal_wait(terminal, 20000, " OK ");
-    setenv("XDG_STATE_HOME", scratch_printf("%s/second-machine", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("second-machine"), 1);
     for (int i = 0; i < cluster->count; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTSRANGE 0 5460");
     node_expect(second, "OK", "CLUSTER ADDSLOTSRANGE 0 5460");
@@ -454,7 +454,7 @@ Test(console_takeover, other_machines_get_the_letters_from_a_dashboard)
     wait_until(20000, slotctl("-p %d --yes remove %d", port, first) == 0);
     wait_until(20000, strstr(node_text(third, "CLIENT LIST"), "name=slotctl-letters:3:") != NULL);
 
-    setenv("XDG_STATE_HOME", scratch_printf("%s/third-machine", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("third-machine"), 1);
     cr_expect_str_eq(letter_of(cluster, 2, third), "C", "%s", slotctl_output);
     terminal_end(terminal);
     cr_expect_str_eq(letter_of(cluster, 1, second), "B", "it remembers: %s", slotctl_output);
@@ -651,7 +651,7 @@ Test(console_takeover, slot_that_neither_redis_replica_took_goes_to_its_keys, LO
                           cluster_sees(other, successor, "master"));
     node_expect(other, "OK", "CLUSTER SETSLOT %d NODE %s", slot, source_id);
     node_expect(successor, "OK", "CLUSTER SETSLOT %d NODE %s", slot, source_id);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/second-machine", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("second-machine"), 1);
     expect_slot_is_given_to(cluster, successor, slot);
     node_restart(source);
     node_restart(target);

@@ -100,7 +100,7 @@ Test(console_tls, refuses_other_servers)
 Test(console_tls, up_creates_certificates)
 {
     int port = port_reserve_row(3);
-    const char *dir = scratch_printf("%s/secure", scratch_folder());
+    const char *dir = scratch_path("secure");
     const char *up = scratch_printf(
         "up --dir %s --port %d --nodes 3 --replicas 0 --server '%s'", dir, port, server_path());
     expect_slotctl(0, "create a CA and certificates", "%s --tls --dry-run", up);

@@ -503,7 +503,7 @@ Test(tui, runs_other_commands, VARIANT_TEST)
     terminal_wait(terminal, SHOW_MS, "there is no command \"nonsense\"");
 
     /* What another slotctl does, until the file is gone. */
-    const char *file = scratch_printf("%s/busy", scratch_folder());
+    const char *file = scratch_path("busy");
     file_write_text(file, "");
     pid_t other = slotctl_start("/dev/null",
         scratch_printf("-p %d --yes rolling --at %d sh -c 'while [ -e %s ]; do sleep 0.1; done'",
@@ -536,7 +536,7 @@ Test(tui, adds_and_removes_nodes)
 {
     struct cluster *cluster = start_cluster();
     struct node *added = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
-    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    const char *output = scratch_path("watch.out");
     int status;
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch", cluster_first_port(cluster)));
     wait_until(SHOW_MS, file_size(output) > 0);

@@ -188,7 +188,7 @@ static int count_changed(const struct value *value, const struct kind *kind, str
 static bool edit(struct bytes text)
 {
     static const char question[] = "Leave it as it is", refused[] = "this value has NUL bytes";
-    file_write(scratch_printf("%s/next", scratch_folder()), text.data, text.len);
+    file_write(scratch_path("next"), text.data, text.len);
     terminal_press(terminal, "e");
     bool prompt = false;
     wait_until(SHOW_MS, (prompt = terminal_shows(terminal, "new value:") ||
@@ -341,8 +341,7 @@ static void change_otherwise(const struct kind *kind, int number, size_t turn)
 /* Opens the Keys view of an empty cluster, with an editor that takes its text from a file. */
 static void open_dashboard(void)
 {
-    const char *seed = getenv("RANDOM_SEED"),
-               *editor = scratch_printf("%s/editor", scratch_folder());
+    const char *seed = getenv("RANDOM_SEED"), *editor = scratch_path("editor");
     random_state = seed != NULL ? strtoull(seed, NULL, 10) : (uint64_t)now_us() * 2 + 1;
     fprintf(stderr, "RANDOM_SEED=%llu\n", (unsigned long long)random_state);
     struct cluster *cluster = cluster_start(3, 0, "%s", "");

@@ -25,7 +25,7 @@ static struct terminal *open_keys(
  * beside the text must go, too. */
 static const char *make_editor(void)
 {
-    const char *editor = scratch_printf("%s/editor", scratch_folder());
+    const char *editor = scratch_path("editor");
     file_write_text(editor, "#!/bin/sh\n"
                             "echo \"the editor has $(wc -c <\"$2\") bytes\"\n"
                             "read -r line\n"
@@ -126,7 +126,7 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
-    const char *editor = scratch_printf("%s/editor", scratch_folder());
+    const char *editor = scratch_path("editor");
     file_write_text(editor,
         "#!/bin/sh\necho 'the editor waits'; read -r line; printf '\\033[H\\033[2J'\n"
         "sed -i \"$line\" \"$1\"\n");
@@ -169,8 +169,8 @@ Test(tui_keys, several_json_changes_are_written_and_a_refused_one_changes_nothin
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
-    const char *editor = scratch_printf("%s/editor", scratch_folder()), *deep = "1";
-    const char *edited = scratch_printf("%s/edited", scratch_folder());
+    const char *editor = scratch_path("editor"), *deep = "1";
+    const char *edited = scratch_path("edited");
     file_write_text(editor, scratch_printf("#!/bin/sh\ncp %s \"$1\"\n", edited));
     cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
     node_expect(node, "OK", "JSON.SET doc $ %s", "{\"a\":1,\"l\":[1,2,3],\"z\":\"first\"}");
@@ -259,7 +259,7 @@ Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
-    const char *editor = scratch_printf("%s/editor", scratch_folder());
+    const char *editor = scratch_path("editor");
     file_write_text(editor,
         "#!/bin/sh\necho 'the editor waits'; read -r line; printf '\\033[H\\033[2J'\n"
         "sed -i \"$line\" \"$1\"\n");
@@ -453,7 +453,7 @@ Test(tui_keys, an_editor_adds_no_line_end)
     } rows[] = { { "a\r\nb", "X\r\nb\r\n", "X\r\nb" }, { "a\r\nb\r", "X\r\nb\r\r\n", "X\r\nb\r" },
         { "a\r\nb\r", "X\r\nb\r\n", "X\r\nb\r" }, { "a\r\nb\r\n", "X\r\nb\r\n", "X\r\nb\r\n" } };
     struct node *node = node_start_owner("");
-    const char *saved = scratch_printf("%s/saved", scratch_folder());
+    const char *saved = scratch_path("saved");
     node_expect(node, "OK", "SET text 1");
     struct terminal *terminal = terminal_start(100, 24, scratch_printf("VISUAL='cp %s'", saved),
         "%s -p %d", console_path(), node_port(node));

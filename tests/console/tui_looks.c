@@ -63,7 +63,7 @@ Test(tui_looks, themes_have_colours_of_their_own)
     wait_until(SHOW_MS, ground_of_verdict(terminal) == grounds[1]);
     quit(terminal);
 
-    file_write_text(scratch_printf("%s/direct", scratch_folder()), direct_colours);
+    file_write_text(scratch_path("direct"), direct_colours);
     cr_assert_eq(shell_run(SHOW_MS, NULL, "tic -x -o terminfo direct"), 0);
     terminal = open_dashboard(
         cluster, scratch_printf("COLORTERM=truecolor TERMINFO=%s/terminfo", scratch_folder()), "");

@@ -45,8 +45,7 @@ static void quit_with_shell(struct terminal *terminal)
 
 Test(tui_suspend, job_of_make_and_a_script, SHORTENED_TEST)
 {
-    file_write_text(scratch_printf("%s/script", scratch_folder()),
-        scratch_printf("%s\necho over\n", dashboard_command()));
+    file_write_text(scratch_path("script"), scratch_printf("%s\necho over\n", dashboard_command()));
     file_write_text(scratch_printf("%s/Makefile", scratch_folder()), "demo:\n\t@sh script\n");
     struct terminal *terminal = start_in_shell("make");
     for (int i = test_amount(30, 2); i > 0; i--) {

@@ -363,7 +363,7 @@ Test(tui_views, clients_can_be_closed)
 Test(tui_views, directives_change_and_change_back)
 {
     struct cluster *cluster = cluster_start(3, 0, "maxmemory 100mb\n");
-    setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
     struct terminal *terminal = open_view(cluster, "7", "appendonly");
     node_expect(cluster->nodes[1], "OK", "CONFIG SET maxmemory 200mb");
     terminal_wait(terminal, SHOW_MS, "different on 1 of 3"); /* it moves to the first row */
@@ -433,7 +433,7 @@ Test(tui_views, events_are_kept, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    setenv("XDG_STATE_HOME", scratch_printf("%s/kept", scratch_folder()), 1);
+    setenv("XDG_STATE_HOME", scratch_path("kept"), 1);
     const char *first =
                    scratch_printf("%d took over from %d", node_port(replica), node_port(primary)),
                *back =
@@ -543,7 +543,7 @@ Test(tui_views, the_past_can_be_shown)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    const char *file = scratch_printf("%s/a.rec", scratch_folder()), *output;
+    const char *file = scratch_path("a.rec"), *output;
     int port = node_port(cluster->nodes[1]), status;
     const char *was = scratch_printf("%d  primary", node_port(primary)),
                *is = scratch_printf("%d  primary", node_port(replica));

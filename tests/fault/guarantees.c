@@ -120,7 +120,7 @@ static void kill_and_start_all(struct cluster *cluster)
 /* For synced_lengths.c, which is loaded into the servers that start after this. */
 static void note_synced_lengths(void)
 {
-    const char *folder = scratch_printf("%s/synced", scratch_folder());
+    const char *folder = scratch_path("synced");
     cr_assert_eq(shell_run(10000, NULL, "mkdir -p %s", folder), 0);
     setenv("SYNCED_LENGTHS", folder, 1);
     setenv("LD_PRELOAD", program_path("build/tests/synced_lengths.so"), 1);

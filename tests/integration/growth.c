@@ -189,7 +189,7 @@ static double measure_acl_load(struct node *node, const void *path, int size)
 /* A long test, so that it isn't run with the sanitizers, whose realloc copies at every call. */
 Test(growth, acl_load_of_many_users, LONG_TEST)
 {
-    const char *path = scratch_printf("%s/users.acl", scratch_folder());
+    const char *path = scratch_path("users.acl");
     write_users(path, 0);
     struct node *node = node_start(scratch_printf("io-threads 1\naclfile %s\n", path));
     expect_linear_time(node, measure_acl_load, path);

@@ -260,7 +260,7 @@ Test(last_copy_primary, primary_without_its_data_is_replaced_with_the_votes_of_v
     static const char valkey[] = "build/peers/valkey/server";
     if (!file_exists(valkey))
         cr_skip_test("there is no %s: `make deps` could not fetch it", valkey);
-    const char *script = scratch_printf("%s/redis-server", scratch_folder());
+    const char *script = scratch_path("redis-server");
     cr_assert_eq(
         shell_run(10000, NULL, "printf '#!/bin/sh\\nexec \"%%s\" \"$@\"' '%s' >%s && chmod +x %s",
             program_path(valkey), script, script),

@@ -111,7 +111,7 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
     node_expect(node, "OK", "CONFIG SET tls-auth-clients no");
     expect_accepted(.certificate = "expired");
 
-    const char *folder = scratch_printf("%s/cas", scratch_folder());
+    const char *folder = scratch_path("cas");
     folder_make(folder);
     file_copy(pki_path("ca"), scratch_printf("%s/ca.pem", folder));
     file_copy(pki_path("other"), scratch_printf("%s/0123abcd.0", folder));
@@ -125,7 +125,7 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
 Test(tls, all_revocation_lists_of_a_ca_count)
 {
     static const char *const names[] = { "first", "second", "third", "fourth" };
-    const char *folder = scratch_printf("%s/cas", scratch_folder());
+    const char *folder = scratch_path("cas");
     folder_make(folder);
     start(scratch_printf("tls-ca-cert-dir %s\n", folder));
     for (int i = 0; i < 4; i++) {

@@ -113,7 +113,7 @@ static void run_program(const char *name, const char *program, const char *check
         cr_skip_test(
             "%s is not here: `make deps` installs it where Node.js and npm, or Python, are", name);
     struct cluster *cluster = cluster_start_mixed(REDIS, 2, 1, "cluster-node-timeout 15000\n");
-    const char *stop = scratch_printf("%s/stop", scratch_folder());
+    const char *stop = scratch_path("stop");
     FILE *output =
         popen(scratch_printf("timeout %d %s %s %d %d 2>&1", (int)test_time_limit(100), program,
                   stop, node_port(cluster->nodes[0]), node_port(cluster->nodes[1])),

@@ -9,7 +9,7 @@
 
 void bad_host_change(struct bad_host host)
 {
-    int fd = open(scratch_printf("%s/bad-host", scratch_folder()), O_WRONLY | O_CREAT, 0600);
+    int fd = open(scratch_path("bad-host"), O_WRONLY | O_CREAT, 0600);
     cr_assert_eq(write(fd, &host, sizeof host), (ssize_t)sizeof host);
     close(fd);
 }
@@ -17,7 +17,7 @@ void bad_host_change(struct bad_host host)
 void bad_host_begin(struct bad_host host)
 {
     bad_host_change(host);
-    setenv("BAD_HOST", scratch_printf("%s/bad-host", scratch_folder()), 1);
+    setenv("BAD_HOST", scratch_path("bad-host"), 1);
     setenv("LD_PRELOAD", program_path("build/tests/bad_host.so"), 1);
 }
 

@@ -86,7 +86,7 @@ void slotctl_wait_clean(const struct cluster *cluster)
 static bool slotctl_tells_load(const struct cluster *cluster, struct node *replica)
 {
     enum { LEAST_OPS = 20 }; /* per second */
-    const char *output = scratch_printf("%s/load.out", scratch_folder());
+    const char *output = scratch_path("load.out");
     size_t i;
     json_t *node;
     bool right = true;

@@ -11,7 +11,7 @@
 
 const char *small_disk_mount(int kilobytes)
 {
-    const char *path = scratch_printf("%s/disk", scratch_folder());
+    const char *path = scratch_path("disk");
     folder_make(path);
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", "none", MS_REC | MS_PRIVATE, NULL) != 0 ||
         mount("tmpfs", path, "tmpfs", 0, scratch_printf("size=%dk", kilobytes)) != 0)

@@ -110,7 +110,7 @@ static void expect_copy(const char *folder, int count)
 
 Test(aof, turned_on_later_it_is_valid_after_a_rewrite)
 {
-    const char *folder = scratch_printf("%s/node", scratch_folder());
+    const char *folder = scratch_path("node");
     folder_make(folder);
     struct error error;
     struct test_aof test = test_aof_start(folder, CONFIG_FSYNC_ALWAYS);

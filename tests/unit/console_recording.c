@@ -114,7 +114,7 @@ Test(recording, an_hour_fits_into_the_limit, LONG_TEST)
 
 static const char *write_file(int seconds)
 {
-    const char *path = scratch_printf("%s/a.rec", scratch_folder());
+    const char *path = scratch_path("a.rec");
     struct recording *recording = recording_new(0);
     struct error error;
     struct stat status;

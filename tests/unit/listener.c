@@ -29,7 +29,7 @@ int listen(int fd, int backlog)
 Test(listener, unix_socket_has_its_mode_before_it_listens)
 {
     struct error error = { "" };
-    const char *path = scratch_printf("%s/socket", scratch_folder());
+    const char *path = scratch_path("socket");
     char *argv[] = { "--port", "0", "--unixsocket", (char *)path, "--unixsocketperm", "700" };
     cr_assert(config_load(NULL, 6, argv, &error), "%s", error.text);
     umask(0);

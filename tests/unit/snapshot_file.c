@@ -52,7 +52,7 @@ static void append_aux_field(void *context, struct bytes name, struct bytes valu
 
 Test(snapshot_file, has_the_data_and_the_replication_position)
 {
-    const char *path = scratch_printf("%s/dump.rdb", scratch_folder());
+    const char *path = scratch_path("dump.rdb");
     struct rdb_reader reader;
     struct rdb_load_result result;
     struct buffer aux = { 0 };
