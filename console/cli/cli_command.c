@@ -217,6 +217,8 @@ void cli_remember_losses(struct cli *cli)
 int cli_check_losses(struct cli *cli, int64_t since)
 {
     const struct model_log *log = &cli->model->log;
+    struct error error;
+    model_poll_refresh(cli->model, &error); /* the last poll may be older than a restart */
     cli_remember_losses(cli);
     for (unsigned i = 0; i < log->loss_count; i++)
         if (log->losses[i].wall >= since)

@@ -128,8 +128,8 @@ struct model *cli_model_unasked(struct cli *cli);
 /* Saves what the nodes have now, and any loss of keys that the model has noticed, for later runs of
  * slotctl. If a primary has just lost keys, it first waits a few seconds for a takeover. */
 void cli_remember_losses(struct cli *cli);
-/* The same, but fails if a shard has lost keys since this client_wall_clock(). Returns an exit
- * code. */
+/* The same after polling every node, but fails if a shard has lost keys since this
+ * client_wall_clock(). Returns an exit code. */
 int cli_check_losses(struct cli *cli, int64_t since);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */
 struct client_node *cli_connection(struct cli *cli, const struct address *address);
