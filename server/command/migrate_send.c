@@ -89,14 +89,15 @@ static bool migrate_send_restore(struct sending *sending, const struct entry *en
     return true;
 }
 
-/* WAIT: the reply comes when a replica has the keys. ROLE: whether there is any replica. */
-static void migrate_send_ask_replicas(struct sending *sending)
+/* WAIT: the reply comes when this many replicas have the keys. ROLE: which replicas there are. */
+static void migrate_send_ask_replicas(struct sending *sending, int64_t replicas)
 {
     int half = sending->target->timeout_ms / 2, wait_ms = half < REPLICA_MS ? half : REPLICA_MS;
-    char digits[NUMBER_TEXT_MAX];
-    struct bytes number = { digits, number_format(digits, wait_ms > 0 ? wait_ms : 1) };
+    char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("WAIT"), { count, number_format(count, replicas) },
+        { timeout, number_format(timeout, wait_ms > 0 ? wait_ms : 1) } };
     if (sending->connection->awaits_replica)
-        resp_write_command(&sending->out, (struct bytes[]){ BYTES("WAIT"), BYTES("1"), number }, 3);
+        resp_write_command(&sending->out, argv, 3);
     resp_write_command(&sending->out, (struct bytes[]){ BYTES("ROLE") }, 1);
 }
 
@@ -109,7 +110,7 @@ static bool migrate_send_requests(struct sending *sending, struct migrate_item *
             return false;
     }
     if (sending->target->replicated)
-        migrate_send_ask_replicas(sending);
+        migrate_send_ask_replicas(sending, 1);
     return migrate_send_flush(sending, 1);
 }
 
@@ -137,18 +138,28 @@ static bool migrate_send_read_reply(struct sending *sending, bool *success)
     return true;
 }
 
-/* Replication offsets from the reply to ROLE. */
+/* Replication offsets from the reply to ROLE. It also lists tools that read the replication stream,
+ * such as slotctl import --follow. They have port 0, and count for WAIT, but can't take over. */
 struct role_offsets {
-    int64_t written;      /* by the primary */
-    int64_t acknowledged; /* by the best of its replicas; -1: it has none */
+    int64_t written;           /* by the primary */
+    int64_t acknowledged;      /* by the best of its replicas that aren't tools; -1: it has none */
+    int64_t tool_acknowledged; /* by the best of the tools */
+    int64_t tools;
 };
+
+static void migrate_send_add_replica(struct role_offsets *offsets, int64_t port, int64_t offset)
+{
+    int64_t *best = port == 0 ? &offsets->tool_acknowledged : &offsets->acknowledged;
+    offsets->tools += port == 0;
+    *best = offset > *best ? offset : *best;
+}
 
 /* A primary's reply is "master", its offset, and the host, port and offset of each replica as three
  * strings. A node that has become a replica counts as a broken connection. */
 static bool migrate_send_read_role(struct sending *sending, struct role_offsets *offsets)
 {
     char line[MIGRATE_LINE_MAX];
-    int64_t strings = 0, number;
+    int64_t strings = 0, port = 0, number;
     *offsets = (struct role_offsets){ .acknowledged = -1 };
     for (int64_t read = 0, all = 1; read < all; read++) {
         if (!migrate_send_read_line(sending, line))
@@ -161,8 +172,11 @@ static bool migrate_send_read_role(struct sending *sending, struct role_offsets 
             all += number < ROLE_MAX ? number : ROLE_MAX;
         if (type == ':' && is_number)
             offsets->written = number;
-        if (type == '$' && strings++ % 3 == 0 && is_number && number > offsets->acknowledged)
-            offsets->acknowledged = number;
+        if (type == '$' && is_number && strings % 3 == 2)
+            port = number;
+        if (type == '$' && is_number && strings % 3 == 0)
+            migrate_send_add_replica(offsets, port, number);
+        strings += type == '$';
         if (all > ROLE_MAX || (read == 1 && strcmp(line, "slave") == 0)) {
             sending->status = MIGRATE_CONNECTION_BROKEN;
             return false;
@@ -184,12 +198,19 @@ static bool migrate_send_await_replica(struct sending *sending)
     for (bool is_late = false;;) {
         char line[MIGRATE_LINE_MAX] = "";
         struct role_offsets offsets;
+        int64_t reached = 0; /* the reply to WAIT */
         bool has_waited = connection->awaits_replica;
         if (has_waited && !migrate_send_read_line(sending, line))
             return false;
-        sending->confirmed = line[0] == ':' && line[1] != '0';
+        if (line[0] == ':')
+            number_parse(bytes_of(line + 1), &reached);
+        sending->confirmed = reached > connection->tools; /* in case ROLE gets no reply */
         if (!migrate_send_read_role(sending, &offsets))
             return false;
+        connection->tools = offsets.tools;
+        /* If any replica has the keys, then the one with the highest offset does. */
+        sending->confirmed = reached > offsets.tools ||
+                             (reached > 0 && offsets.acknowledged >= offsets.tool_acknowledged);
         bool is_over = sending->confirmed || line[0] == '-' || sending->restored == 0;
         bool gives_up = has_waited && !is_over && (offsets.acknowledged == 0 || is_late);
         if (gives_up)
@@ -198,7 +219,7 @@ static bool migrate_send_await_replica(struct sending *sending)
         if (is_over || !connection->awaits_replica)
             return true;
         is_late = clock_monotonic_ms() > end; /* before asking: a reply may be old */
-        migrate_send_ask_replicas(sending);
+        migrate_send_ask_replicas(sending, 1 + offsets.tools);
         if (!migrate_send_flush(sending, 1))
             return false;
     }

@@ -16,6 +16,7 @@ struct migrate_connection {
     int64_t database;                /* selected at the other node; -1: unknown */
     bool awaits_replica;             /* the other node has one that is expected to confirm keys */
     int64_t missed_offset;           /* which its replicas didn't acknowledge in time; 0: none */
+    int64_t tools;                   /* its replicas that can't take over, as last reported */
     int64_t idle_since;              /* monotonic ms */
     struct buffer input;             /* received */
     size_t read; /* bytes of it that migrate_connection_read_line has returned */

@@ -655,6 +655,10 @@ static void receive_word(int fd, const char *word)
 #define ROLE_WITH(ACKED)                                                                           \
     "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n" ACKED "\r\n"
 #define ROLE_OF_PRIMARY ROLE_WITH("5")
+/* With a replica at offset 5, and a tool at the offset ACKED. */
+#define ROLE_WITH_TOOL(ACKED)                                                                      \
+    "*3\r\n$6\r\nmaster\r\n:9\r\n*2\r\n*3\r\n$9\r\n127.0.0.1\r\n$1\r\n0\r\n$1\r\n" ACKED           \
+    "\r\n*3\r\n$9\r\n127.0.0.1\r\n$4\r\n7001\r\n$1\r\n5\r\n"
 #define ROLE_OF_REPLICA "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:7001\r\n$7\r\nconnect\r\n:-1\r\n"
 
 /* Begins to move a key to a primary with a replica, up to the moment in which only the primary has
@@ -686,6 +690,10 @@ Test(migrate, keeps_keys_until_a_replica_of_the_target_has_them)
         { "", false },
         { ":0\r\n" ROLE_OF_PRIMARY, false },
         { ":0\r\n" ROLE_WITH("0"), true }, /* it is still loading its snapshot */
+        { ":1\r\n" ROLE_WITH_TOOL("3"), true },
+        { ":1\r\n" ROLE_WITH_TOOL("7"), false },
+        { ":1\r\n" ROLE_WITH_TOOL("7") ":1\r\n", false },
+        { ":1\r\n" ROLE_WITH_TOOL("7") ":2\r\n" ROLE_WITH_TOOL("7"), true },
         { "-ERR WAIT cannot be used with replica instances\r\n" ROLE_OF_REPLICA, false },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
@@ -696,6 +704,20 @@ Test(migrate, keeps_keys_until_a_replica_of_the_target_has_them)
         cr_expect_eq(node_integer(node, "EXISTS key"), !cases[i].is_moved, "case %zu", i);
         migration_end(&migration);
     }
+}
+
+/* A tool that reads the replication stream may itself be waiting for the key. */
+Test(migrate, does_not_wait_for_a_tool)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "SET key value");
+    struct migration migration = migration_begin(node, "key", 10000);
+    confirm(migration.target, 2); /* SELECT, RESTORE-ASKING */
+    send_replies(migration.target,
+        "*3\r\n$6\r\nmaster\r\n:9\r\n*1\r\n*3\r\n$9\r\n127.0.0.1\r\n$1\r\n0\r\n$1\r\n5\r\n");
+    shutdown(migration.target, SHUT_WR);
+    raw_expect_next(migration.client, "+OK\r\n");
+    migration_end(&migration);
 }
 
 /* To give up would leave the key on both nodes, so that a client's DEL could be undone. */
