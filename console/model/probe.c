@@ -291,7 +291,11 @@ static void probe_take_info(void *context, struct client_answer *answer)
     struct model *model = probe->probing->model;
     struct bytes text;
     if (answer->error == NULL && reply_text(answer->reply, &text)) {
+        char run_id[sizeof probe->node->run_id];
+        memcpy(run_id, probe->node->run_id, sizeof run_id);
         model_build_info(model, probe_node_index(model, probe->node), text, client_now());
+        if (strcmp(run_id, probe->node->run_id) != 0 && probe->settings_at != probe->started)
+            probe->settings_at = 0; /* they are those of the previous process */
         probe_record_info(probe, text);
         probe_ask_letters(probe);
         probe_jobs_ask(probe);

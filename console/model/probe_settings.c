@@ -60,10 +60,7 @@ static void probe_take_users(void *context, struct client_answer *answer)
 
 bool probe_has_old_settings(const struct model_probe *probe)
 {
-    const struct model_node *node = probe->node;
-    int64_t earliest_start = node->figures_at - (node->figures.uptime + 1) * 1000;
-    return probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS ||
-           (node->figures.uptime >= 0 && earliest_start > probe->settings_at);
+    return probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS;
 }
 
 void probe_ask_directives(struct model_probe *probe, int64_t limit)
