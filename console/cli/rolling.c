@@ -18,6 +18,7 @@
 #include "console/model/changes.h"
 #include "console/model/clocks.h"
 #include "console/model/guard.h"
+#include "console/model/poll.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
@@ -301,6 +302,22 @@ static int rolling_check_program(struct cli *cli, const struct cli_node *node, c
         program);
 }
 
+/* A value from CONFIG SET doesn't survive a restart unless it is in the configuration file. The
+ * user may also be restarting the nodes in order to change it, so this is only a warning. */
+static void rolling_warn_of_changed_settings(
+    struct cli *cli, const struct cli_node *node, const struct model_settings *before)
+{
+    int index = model_find_id(cli->model, &node->id);
+    for (enum setting s = 0; index != MODEL_NOBODY && !setting_is_secret(s); s++) {
+        const struct model_settings *now = &cli->model->nodes[index]->settings;
+        if (before->known[s] && now->known[s] && strcmp(before->values[s], now->values[s]) != 0)
+            cli_announce(cli,
+                "warning: %s of %s has changed from \"%s\" to \"%s\". If that wasn't intended, "
+                "set it again with slotctl config set --rewrite",
+                setting_name(s), node->name, before->values[s], now->values[s]);
+    }
+}
+
 struct rolling {
     struct cli *cli;
     const struct cli_arguments *arguments;
@@ -327,6 +344,7 @@ static int rolling_do_node(struct rolling *rolling)
     const char *program = rolling->arguments->values[ROLLING_TO];
     char **words = rolling_words(rolling->arguments, node);
     int64_t begun = client_wall_clock();
+    model_poll_ask_settings(cli->model);
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
     if (code == CLI_DONE)
@@ -334,7 +352,9 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE)
         code = rolling_guard(cli, node, program, rolling->syncs);
     struct rolling_sync before = { 0 };
+    struct model_settings settings = { 0 };
     if (code == CLI_DONE) {
+        settings = cli->model->nodes[model_find_id(cli->model, &node->id)]->settings;
         rolling->syncs = rolling_needs_sync(rolling); /* another replica may have taken over */
         before =
             rolling_sync_begin(cli->model, &node->id, rolling_includes(rolling->named, &node->id));
@@ -351,6 +371,7 @@ static int rolling_do_node(struct rolling *rolling)
      * overwrite the files that still have its keys. */
     if (code == CLI_DONE)
         code = cli_check_losses(cli, begun);
+    rolling_warn_of_changed_settings(cli, node, &settings);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
     rolling_sync_expect(cli->model, &node->id, false);

@@ -154,3 +154,27 @@ Test(console_rolling_resume, stops_when_a_shard_has_lost_its_keys, LONG_TEST)
     cr_expect_eq(slotctl("-p %d check", node_port(primary)), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("problem: shard A has lost 900"), "%s", slotctl_output);
 }
+
+Test(console_rolling_resume, warns_of_a_directive_that_the_restart_has_reset, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *replica = cluster->nodes[1];
+    const char *flag = scratch_path("flag"), *output = scratch_path("output");
+    int status;
+    node_expect(replica, "OK", "CONFIG SET appendonly yes");
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes rolling --at replicas sh -c 'touch %s; "
+                                             "while test -e %s; do sleep 0.1; done'",
+                                  node_port(cluster->nodes[0]), flag, flag));
+    wait_until(30000, file_exists(flag));
+    node_kill(replica);
+    node_restart(replica);
+    unlink(flag);
+    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
+    const char *text = file_read(output, NULL);
+    cr_expect_eq(WEXITSTATUS(status), 0, "%s", text);
+    cr_expect_not_null(
+        strstr(text, scratch_printf("appendonly of %d has changed from \"yes\" to \"no\"",
+                         node_port(replica))),
+        "%s", text);
+}
