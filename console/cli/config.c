@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CONFIG_AT, CONFIG_REWRITE, CONFIG_UNFINISHED };
+enum { CONFIG_AT, CONFIG_REWRITE, CONFIG_UNFINISHED, CONFIG_ACCEPT_LOSS };
 
 /* --- what the nodes have --- */
 
@@ -278,7 +278,7 @@ static void config_add_before(json_t *about, const struct config_request *reques
 }
 
 /* `slotctl resume` changes all nodes, or undoes the change. Passwords aren't kept for that. */
-static json_t *config_about(const struct config_request *request)
+static json_t *config_about(const struct config_request *request, bool accepts_loss)
 {
     struct buffer at = { 0 }, line = { 0 }, back = { 0 };
     char summary[120];
@@ -293,8 +293,8 @@ static json_t *config_about(const struct config_request *request)
         json_array_append_new(ids, json_string(id));
     }
     buffer_terminate(&at);
-    buffer_printf(&line, "config set %s%s%s -- ", request->directive, at.data,
-        request->rewrite ? " --rewrite" : "");
+    buffer_printf(&line, "config set %s%s%s%s -- ", request->directive, at.data,
+        request->rewrite ? " --rewrite" : "", accepts_loss ? " --accept-loss" : "");
     words_quote(&line, bytes_of(value));
     buffer_printf(&back, "config undo %s%s --unfinished ", request->directive, at.data);
     words_quote(&back, bytes_of(value));
@@ -337,24 +337,42 @@ static int config_change_all(void *context)
     return run.error[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", run.error);
 }
 
-/* Shows the change, asks, and makes it. */
-static int config_change_run(
-    struct cli *cli, const struct cli_nodes *nodes, struct config_request *request)
+/* Shows the change, and asks. Returns an exit code. *accepts_loss: set if keys will be evicted. */
+static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
+    const struct config_request *request, bool *accepts_loss)
 {
     struct error error;
+    if (!config_change_check(request, &error))
+        return cli_fail(cli, CLI_USAGE, "%s (--at NODE)", error.text);
+    config_announce(cli, nodes, request);
+    struct finding_text loss =
+        config_change_describe_loss(cli->model, request->directive, request->to);
+    if (loss.text[0] != '\0')
+        cli_announce(cli, "warning: %s", loss.text);
+    if (cli->options.dry_run)
+        return CLI_DONE;
+    if (loss.text[0] != '\0' && cli->options.yes && !*accepts_loss)
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was changed: %s. Run config %s with --accept-loss, or omit --yes and confirm "
+            "it at the prompt",
+            loss.text, request->undo ? "undo" : "set");
+    *accepts_loss |= loss.text[0] != '\0';
+    return cli_plan_confirm(cli, "Change it?") ? CLI_DONE : CLI_NOT_CONFIRMED;
+}
+
+static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
+    const struct cli_arguments *arguments, struct config_request *request)
+{
     struct config_node *targets = config_targets(cli, nodes, &request->count);
     struct config_job job = { cli, request };
-    int code = CLI_DONE;
+    bool accepts_loss = arguments->values[CONFIG_ACCEPT_LOSS] != NULL;
     request->nodes = targets;
-    if (!config_change_check(request, &error))
-        code = cli_fail(cli, CLI_USAGE, "%s (--at NODE)", error.text);
-    else
-        config_announce(cli, nodes, request);
+    request->rewrite |= arguments->values[CONFIG_REWRITE] != NULL;
+    int code = config_confirm(cli, nodes, request, &accepts_loss);
     if (code == CLI_DONE && !cli->options.dry_run)
-        code = !cli_plan_confirm(cli, "Change it?") ? CLI_NOT_CONFIRMED
-               : request->undo
-                   ? config_change_all(&job)
-                   : cli_plan_run_whole(cli, config_about(request), config_change_all, &job);
+        code = request->undo ? config_change_all(&job)
+                             : cli_plan_run_whole(cli, config_about(request, accepts_loss),
+                                   config_change_all, &job);
     free(targets);
     if (code == CLI_DONE && !cli->options.dry_run)
         cli_print(cli, "done%s\n",
@@ -364,9 +382,10 @@ static int config_change_run(
     return code;
 }
 
-static int config_set(
-    struct cli *cli, struct cli_nodes *nodes, const char *name, const char *value, bool rewrite)
+static int config_set(struct cli *cli, struct cli_nodes *nodes,
+    const struct cli_arguments *arguments, const char *name)
 {
+    const char *value = arguments->words[2];
     json_t *directives = config_ask(cli, nodes, name);
     if (directives == NULL)
         return CLI_PROBLEM;
@@ -377,9 +396,8 @@ static int config_set(
     } else {
         for (size_t i = 0; i < nodes->count; i++)
             json_object_set_new(to, nodes->items[i].id.text, json_string(value));
-        code = config_change_run(cli, nodes,
-            &(struct config_request){
-                .directive = name, .from = from, .to = to, .rewrite = rewrite });
+        code = config_change_run(cli, nodes, arguments,
+            &(struct config_request){ .directive = name, .from = from, .to = to });
     }
     json_decref(to);
     json_decref(directives);
@@ -418,10 +436,11 @@ static void config_keep_changed(struct cli_nodes *nodes, const json_t *values)
     nodes->count = kept;
 }
 
-/* name NULL: the last change of any directive. unfinished: the value of that option, or NULL. */
-static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *name, bool rewrite,
-    const char *unfinished)
+/* name NULL: the last change of any directive. */
+static int config_undo(struct cli *cli, struct cli_nodes *nodes,
+    const struct cli_arguments *arguments, const char *name)
 {
+    const char *unfinished = arguments->values[CONFIG_UNFINISHED];
     struct error error;
     size_t count;
     struct config_node *targets = config_targets(cli, nodes, &count);
@@ -440,14 +459,14 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
     if (kept == NULL)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     name = json_string_value(json_object_get(kept, "name"));
-    rewrite |= json_is_true(json_object_get(kept, "rewritten"));
+    bool rewrite = json_is_true(json_object_get(kept, "rewritten"));
     config_keep_changed(nodes, json_object_get(kept, "values"));
     config_find_nodes(cli, nodes, json_object_get(kept, "addresses"));
     json_t *directives = config_ask(cli, nodes, name), *to = json_object_get(kept, "values");
     int code = CLI_PROBLEM;
     if (directives != NULL) {
         json_t *from = json_object_get(directives, name);
-        code = config_change_run(cli, nodes,
+        code = config_change_run(cli, nodes, arguments,
             &(struct config_request){
                 .directive = name, .from = from, .to = to, .rewrite = rewrite, .undo = true });
     }
@@ -492,12 +511,11 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
         !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
     const char *name = arguments->count > 1 ? config_lower(arguments->words[1]) : NULL;
-    bool rewrite = arguments->values[CONFIG_REWRITE] != NULL;
     int code = cli_nodes_choose(cli, "--at", arguments->values[CONFIG_AT], &nodes);
     if (code == CLI_DONE && verb == SET)
-        code = config_set(cli, &nodes, name, arguments->words[2], rewrite);
+        code = config_set(cli, &nodes, arguments, name);
     else if (code == CLI_DONE && verb == UNDO)
-        code = config_undo(cli, &nodes, name, rewrite, arguments->values[CONFIG_UNFINISHED]);
+        code = config_undo(cli, &nodes, arguments, name);
     else if (code == CLI_DONE)
         code = config_show(cli, &nodes, verb == GET ? name : "*", verb == DIFF);
     cli_nodes_free(&nodes);
@@ -520,13 +538,16 @@ const struct cli_command config_command = {
         "no longer accept connections from slotctl. undo reverts the "
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
         "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
-        "not set if ACL rules have given the default user other passwords.",
+        "not set if ACL rules have given the default user other passwords. If a value would make a "
+        "node evict keys, --yes also requires --accept-loss.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
                      .is_list = true },
         [CONFIG_REWRITE] = { "--rewrite", NULL,
             "also write the new value to the nodes' configuration files" },
         [CONFIG_UNFINISHED] = { "--unfinished", "VALUE",
-            "undo the last change only if it set this value and did not finish" } },
+            "undo the last change only if it set this value and did not finish" },
+        [CONFIG_ACCEPT_LOSS] = { "--accept-loss", NULL,
+            "proceed even if nodes would evict keys" } },
     .examples = { { "slotctl -p 7001 config diff",
                       "Shows where the nodes' configuration differs." },
         { "slotctl -p 7001 config set maxmemory 2gb --rewrite",

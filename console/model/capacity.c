@@ -1,8 +1,10 @@
 #include "console/model/capacity.h"
 
+#include "common/number.h"
 #include "common/text.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
+#include <ctype.h>
 #include <math.h>
 #include <string.h>
 
@@ -120,6 +122,31 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
             format_bytes(&part, bytes),
             format_bytes(&whole, all > 0 ? all : finding_counted_memory(own)));
     return text;
+}
+
+/* The bytes of keys that the node evicts in its present role. */
+static int64_t capacity_to_evict_now(const struct model_node *node)
+{
+    return node->replica && model_node_ignores_maxmemory(node) ? 0 : capacity_to_evict(node);
+}
+
+int64_t capacity_to_evict_after_change(
+    const struct model_node *node, const char *directive, const char *value)
+{
+    struct model_node changed = *node;
+    char name[100], lower[100];
+    if (!setting_usual_name(directive, name, sizeof name))
+        text_print(name, sizeof name, "%s", directive);
+    text_print(lower, sizeof lower, "%s", value);
+    for (char *at = lower; *at != '\0'; at++)
+        *at = (char)tolower((unsigned char)*at);
+    if (strcmp(name, setting_name(SETTING_MAXMEMORY)) == 0)
+        number_parse_size(bytes_of(lower), &changed.figures.memory_max);
+    setting_keep(&changed.settings, bytes_of(name), bytes_of(lower));
+    int64_t bytes = capacity_to_evict_now(&changed);
+    bool widens =
+        setting_evicts_any_key(&changed.settings) && !setting_evicts_any_key(&node->settings);
+    return widens || bytes > capacity_to_evict_now(node) ? bytes : 0;
 }
 
 /* --- databases --- */

@@ -26,7 +26,12 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
-/* The advice to prevent that, and early expiry (clocks.h); empty if it would drop no keys. */
+/* How many bytes of its keys the node would evict as soon as it got this value of a directive; 0
+ * if that is no more than without the change. */
+int64_t capacity_to_evict_after_change(
+    const struct model_node *node, const char *directive, const char *value);
+/* The advice to prevent evictions and early expiry (clocks.h) after a promotion; empty if the node
+ * would drop no keys. */
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node);
 /* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
  * writes such keys to another database, and slotd stops replicating. */

@@ -10,6 +10,8 @@
 #include "console/client/read_only.h"
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
+#include "console/model/capacity.h"
+#include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change_record.h"
@@ -377,6 +379,30 @@ bool config_change_check(const struct config_request *request, struct error *err
         }
     }
     return true;
+}
+
+struct finding_text config_change_describe_loss(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    struct format size;
+    char others[40] = "";
+    int64_t bytes = 0;
+    int first = MODEL_NOBODY, count = 0;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->id.text));
+        int64_t own = value != NULL ? capacity_to_evict_after_change(node, directive, value) : 0;
+        if (own > 0 && count++ == 0)
+            first = i;
+        bytes += own;
+    }
+    if (count > 1)
+        text_print(others, sizeof others, " and %d other node%s", count - 1, count > 2 ? "s" : "");
+    if (count > 0)
+        text_print(text.text, sizeof text.text, "%s%s would evict up to %s of keys, which are lost",
+            finding_node_name(model, first).text, others, format_bytes(&size, bytes));
+    return text;
 }
 
 struct config_change *config_change_start(struct client *client,

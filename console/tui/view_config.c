@@ -186,6 +186,14 @@ static void view_config_set(struct tui *tui, void *context, int answer)
     json_decref(to);
 }
 
+static void view_config_warn(
+    struct tui *tui, struct choice_dialog *dialog, const char *directive, const json_t *to)
+{
+    struct finding_text loss = config_change_describe_loss(tui->model, directive, to);
+    if (loss.text[0] != '\0')
+        choice_dialog_set_warning(dialog, "%s.", loss.text);
+}
+
 static void view_config_ask(struct tui *tui, void *context, const char *text)
 {
     struct view_config *view = tui->views[VIEW_CONFIG].state;
@@ -210,11 +218,15 @@ static void view_config_ask(struct tui *tui, void *context, const char *text)
     choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set it on all %zu nodes", count);
     choice_dialog_add_row(
         dialog, IN_FILES, -1, "Set it on all nodes, and in their configuration files");
+    json_t *to = json_object();
     for (size_t i = 0; i < count; i++) {
         const struct node_answer *node = node_query_at(view->answers, i);
         wish->nodes[wish->count++] = node->id;
+        json_object_set_new(to, node->id.text, json_string(text));
         choice_dialog_add_row(dialog, ONE_NODE + (int)i, -1, "Set it only on %s", node->name);
     }
+    view_config_warn(tui, dialog, directive, to);
+    json_decref(to);
     choice_dialog_open(tui, dialog, view_config_set, wish);
 }
 
@@ -410,6 +422,8 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
     struct choice_dialog *dialog = choice_dialog_new("Undo a change");
     json_t *shown = json_pack("[o,o]", last, view_config_replaced(view, last));
     view_config_add_replaced(view, dialog, last, json_array_get(shown, 1));
+    view_config_warn(tui, dialog, json_string_value(json_object_get(last, "name")),
+        json_object_get(last, "values"));
     node_query_repeat(view->answers); /* the values shown may be seconds old */
     if (json_is_true(json_object_get(last, "rewritten")))
         choice_dialog_add_text(dialog, "The configuration files are rewritten, too.");

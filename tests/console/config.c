@@ -448,3 +448,32 @@ Test(console_config, undo_says_when_its_record_remains)
     cr_expect(slotctl_printed("the record of the change remains"), "%s", slotctl_output);
     node_expect(node, "[timeout, 800]", "CONFIG GET timeout");
 }
+
+Test(console_config, evictions_have_to_be_accepted)
+{
+    struct node *node = node_start_owner("maxmemory-policy allkeys-lru\n");
+    const char *config = scratch_printf("-p %d --yes config", node_port(node));
+    cr_assert_eq(slotctl("%s set maxmemory 10mb", config), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s set maxmemory 1GB", config), 0, "%s", slotctl_output);
+    for (int i = 0; i < 30; i++)
+        node_expect(node, "1000001", "SETRANGE k%d 1000000 x", i);
+    cr_expect_eq(slotctl("%s set maxmemory 10MB", config), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("would evict up to"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s undo", config), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("config undo with --accept-loss"), "%s", slotctl_output);
+
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "u", "would evict up to");
+    terminal_end(terminal);
+
+    cr_assert_eq(slotctl("%s set maxmemory-policy noeviction", config), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s set maxmemory 10mb", config), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s set maxmemory-policy ALLKEYS-LFU", config), 1, "%s", slotctl_output);
+    node_expect(node, "30", "DBSIZE");
+    cr_expect_eq(
+        slotctl("%s undo maxmemory-policy --accept-loss", config), 0, "%s", slotctl_output);
+    wait_until(20000, node_integer(node, "DBSIZE") < 30);
+}
