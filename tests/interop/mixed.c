@@ -208,6 +208,25 @@ static int64_t read_epoch(struct node *node, const char *kind)
     return info_number(node_text(node, "CLUSTER INFO"), scratch_printf("cluster_%s_epoch", kind));
 }
 
+/* After its restart, slotd hasn't heard from the target, and can't know that it isn't slotd. */
+Test(mixed, a_new_epoch_is_announced_after_a_restart_during_a_move, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(04, 3, 0, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *middle = cluster->nodes[1],
+                *redis = cluster->nodes[2];
+    int64_t epoch = read_epoch(middle, "my");
+    node_expect(middle, "OK", "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(redis));
+    node_pause(redis);
+    node_stop(middle);
+    node_restart(middle);
+    wait_until(30000, strstr(node_text(middle, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s", node_id(middle));
+    wait_until(20000, read_epoch(middle, "current") > 3);
+    cr_expect_eq(read_epoch(middle, "my"), epoch);
+    node_resume(redis);
+    wait_until(20000, read_epoch(middle, "my") > 3);
+}
+
 /* An import ends only when redis-server has answered. One that was reset ignores the epoch. */
 Test(mixed, a_new_epoch_is_announced_to_the_target_of_a_move, CASE_TEST)
 {
