@@ -307,9 +307,9 @@ static void findings_find_shared_files(
                 finding_node_name(model, i).text, finding_node_name(model, other).text, directive),
             "copy the existing files and run slotctl backup before you save or restart any of "
             "these nodes. Then give each its own dbfilename and appendfilename. A node will then "
-            "start without its keys, so restart them with slotctl rolling. If a primary has no "
-            "replica, stop the clients before the backup instead, and restore it after the "
-            "restarts");
+            "start without its keys, so restart them with slotctl rolling. If that refuses, or a "
+            "primary has no replica, stop the clients before the backup instead, and restore it "
+            "after the restarts");
     }
 }
 

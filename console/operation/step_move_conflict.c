@@ -106,9 +106,10 @@ static void step_conflict_end(struct moving_slot *slot)
             step_node_name(operation, operation->move->source), select);
     else
         text_print(keep, sizeof keep,
-            ". They may be newer if %s has restarted or failed over: to keep them, %sDEL each key "
-            "on that node",
-            step_node_name(operation, operation->move->source), select);
+            ". After a restart or a failover, either value may be newer, so compare them; to keep "
+            "that of %s, %sDEL the key on %s",
+            step_node_name(operation, operation->move->target), select,
+            step_node_name(operation, operation->move->source));
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
     text_print(text, sizeof text, "%s has different values for %.*s%s%s; %s overwrites them%s",
