@@ -4,6 +4,10 @@
  * the files are read back, which finds damage and counts the keys. If slots have moved in the
  * meantime, their keys may be in two files or in none, and the backup starts over.
  *
+ * Without repl-diskless-sync, Redis and Valkey save an RDB file and then send whichever file has
+ * that name, which may by then be that of another node in the same directory. In that case the
+ * backup starts over, too, with one shard at a time.
+ *
  * Once a primary has failed, restarted or been replaced, a file may be the last copy of some keys.
  * From then on, no complete file is deleted. */
 #include "common/memory.h"
@@ -49,7 +53,8 @@ struct backup_shard {
 
     struct full_sync *sync;
     int fd;
-    bool is_copied; /* the file is complete */
+    bool is_copied;  /* the file is complete */
+    bool is_foreign; /* it was written by a node of another shard */
     int64_t bytes, synced;
     int64_t keys, expiring, strays; /* strays: of slots that aren't the shard's */
     int unknown_type;               /* of values that can't be read back; 0: there are none */
@@ -61,7 +66,9 @@ struct backup {
     struct cli *cli;
     struct backup_folder folder;
     struct backup_shard *shards; /* owned */
-    size_t count, waiting;       /* shards; those that are being copied */
+    size_t count, waiting;       /* shards; those that haven't been copied yet */
+    size_t queued;               /* those of them whose copy hasn't begun */
+    bool is_serial;              /* shards are copied one at a time */
     json_t *offsets;             /* owned; by node ID, when the attempt began; null for replicas */
     struct slot_set missing;     /* the slots without an owner */
     time_t begun;
@@ -368,7 +375,7 @@ static void backup_on_copied(void *context, const char *error)
 static bool backup_is_copied(void *context)
 {
     const struct backup *backup = context;
-    return backup->waiting == 0 || backup->error.text[0] != '\0';
+    return backup->waiting == backup->queued || backup->error.text[0] != '\0';
 }
 
 static int64_t backup_count_migrations(const struct backup_shard *shard)
@@ -383,7 +390,7 @@ static bool backup_copy(struct backup *backup)
     int64_t silence = cli_request_ms(cli) > 0 ? cli_request_ms(cli) : SILENCE_MS;
     for (size_t i = 0; i < backup->count; i++)
         backup->shards[i].migrations = backup_count_migrations(&backup->shards[i]);
-    backup->waiting = backup->count;
+    backup->waiting = backup->queued = backup->count;
     for (size_t i = 0; i < backup->count; i++) {
         struct backup_shard *shard = &backup->shards[i];
         shard->fd = backup_folder_open_file(&backup->folder, shard->file, &backup->error);
@@ -391,8 +398,11 @@ static bool backup_copy(struct backup *backup)
             break;
         shard->sync = full_sync_start(cli->client, &shard->source_address, silence,
             &(struct full_sync_receiver){ backup_take, backup_on_copied, shard });
+        if (--backup->queued == 0 || backup->is_serial)
+            client_run_until(cli->client, backup_is_copied, backup, -1);
+        if (backup->error.text[0] != '\0' || backup->interrupt.happened)
+            break;
     }
-    client_run_until(cli->client, backup_is_copied, backup, -1);
     for (size_t i = 0; i < backup->count; i++) {
         struct backup_shard *shard = &backup->shards[i];
         full_sync_free(shard->sync);
@@ -441,8 +451,24 @@ static bool backup_read_back(struct backup_shard *shard)
             (int64_t)cli_rdb_position(&file), shard->bytes);
     }
     ok = ok && !backup->interrupt.happened && cli_rdb_digest(&file, shard->digest, &backup->error);
+    shard->is_foreign = file.replid[0] != '\0' ? strstr(shard->moment, file.replid) == NULL
+                                               : shard->strays > 0 && shard->strays == shard->keys;
     cli_rdb_close(&file);
     return ok;
+}
+
+static bool backup_has_own_files(struct backup *backup)
+{
+    for (size_t i = 0; i < backup->count; i++) {
+        if (backup->shards[i].is_foreign) {
+            backup->is_serial = true;
+            return error_set(&backup->error,
+                "%s has sent the RDB file of another node, probably because they have the same dir "
+                "and dbfilename (repl-diskless-sync yes avoids that)",
+                backup->shards[i].source_name);
+        }
+    }
+    return true;
 }
 
 /* --- slots that have moved --- */
@@ -583,7 +609,7 @@ static bool backup_begin_attempt(struct backup *backup, const char *path)
 static bool backup_try(struct backup *backup, const char *path, int attempts)
 {
     while (backup_begin_attempt(backup, path) && backup_write(backup)) {
-        if (backup_slots_are_as_before(backup)) {
+        if (backup_has_own_files(backup) && backup_slots_are_as_before(backup)) {
             json_t *description = backup_to_json(backup);
             bool ok = backup_folder_finish(&backup->folder, description, &backup->error);
             json_object_update(backup->cli->document, description);

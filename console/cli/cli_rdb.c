@@ -68,6 +68,9 @@ bool cli_rdb_next(struct cli_rdb *file, struct rdb_record *record, struct error 
             return cli_rdb_fail(file, error);
         if (record->kind == RDB_RECORD_DATABASE)
             file->database = record->database;
+        if (record->kind == RDB_RECORD_AUX && bytes_is(record->name, "repl-id"))
+            snprintf(file->replid, sizeof file->replid, "%.*s",
+                BYTES_SHOWN(record->value, sizeof file->replid - 1));
         if (record->kind == RDB_RECORD_AUX && bytes_is(record->name, "ctime"))
             number_parse(record->value, &file->saved_at);
         if (record->kind == RDB_RECORD_AUX &&

@@ -16,6 +16,7 @@ struct cli_rdb {
     struct evp_md_ctx_st *digest; /* owned; of what has been read; NULL: not wanted */
     uint64_t database;            /* of the next keys */
     int64_t saved_at;             /* seconds since 1970; 0: not known, or not read yet */
+    char replid[41];              /* its replication ID; empty: not known, or not read yet */
     bool is_aof_base;             /* its header says that it is the start of an append-only file */
     char name[NAME_MAX + 1];      /* path without its folders, for messages */
 };

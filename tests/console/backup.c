@@ -389,3 +389,19 @@ Test(console_backup, full_disk_leaves_nothing_behind)
     small_disk_resize(disk, 10000);
     cr_expect_eq(slotctl("-p %d backup %s/b", node_port(node), disk), 0, "%s", slotctl_output);
 }
+
+/* Each node saves dump.rdb, and sends whichever file has that name a moment later. */
+Test(console_backup, redis_nodes_in_one_directory_are_copied_one_at_a_time, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(07, 3, 0, "repl-diskless-sync no\nenable-protected-configs yes\n");
+    cluster_fill(cluster, "k", 3000);
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET dir %s", scratch_folder());
+    const char *at = scratch_printf("-p %d --yes", cluster_first_port(cluster));
+    cr_assert_eq(slotctl("%s backup %s", at, scratch_path("backup")), 0, "%s", slotctl_output);
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "FLUSHALL");
+    cr_expect_eq(slotctl("%s restore %s", at, scratch_path("backup")), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", 3000), 0);
+}
