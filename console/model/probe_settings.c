@@ -10,16 +10,21 @@
 
 enum { SETTINGS_MS = 30000 /* between two requests for a node's directives */ };
 
-/* A user without the permission for CONFIG gets an error, and the values stay unknown. */
+/* A user without the permission for CONFIG gets an error, and the values stay unknown. The replies
+ * come in the order of enum setting. An empty one means that the node's program lacks a directive,
+ * which an earlier program at this address may have had. */
 static void probe_take_setting(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     const redisReply *reply = answer->reply;
     struct model_settings before = probe->node->settings;
+    enum setting setting = probe->settings_answered++;
     struct bytes name, value;
     if (answer->error == NULL && reply != NULL && reply->elements == 2 &&
         reply_text(reply->element[0], &name) && reply_text(reply->element[1], &value))
         setting_keep(&probe->node->settings, name, value);
+    if (answer->error == NULL && reply != NULL && reply->elements == 0)
+        setting_forget(&probe->node->settings, setting);
     if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
         probe_keep_settings(probe);
     probe_count_answer(probe, PERMISSION_CONFIG, answer);
@@ -66,6 +71,7 @@ bool probe_has_old_settings(const struct model_probe *probe)
 void probe_ask_directives(struct model_probe *probe, int64_t limit)
 {
     probe->settings_at = probe->started;
+    probe->settings_answered = 0;
     probe->waiting += SETTING_COUNT;
     probe->node->own_requests += SETTING_COUNT;
     for (unsigned s = 0; s < SETTING_COUNT; s++) {

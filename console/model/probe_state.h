@@ -27,14 +27,15 @@ struct model_probe {
     struct event *timer;                                 /* begins the next poll, at `due` */
     int64_t due;                                         /* client_now() */
     int64_t started;                                     /* client_now() when the last poll began */
-    int64_t finished;    /* client_now() when the last finished poll began */
-    int64_t settings_at; /* client_now() when the node was last asked for its directives */
-    unsigned waiting;    /* answers outstanding in the current poll */
-    bool named;          /* the connection has the usual name, see client_node_name */
-    unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
-    bool again;          /* the next poll begins as soon as this one is finished */
-    bool jobs_ran;       /* an atomic migration was running at the last poll */
-    bool kept;           /* the current poll is recorded */
+    int64_t finished;           /* client_now() when the last finished poll began */
+    int64_t settings_at;        /* client_now() when the node was last asked for its directives */
+    unsigned settings_answered; /* of those requests */
+    unsigned waiting;           /* answers outstanding in the current poll */
+    bool named;                 /* the connection has the usual name, see client_node_name */
+    unsigned letters;           /* model_shards_used if the name has the letters; otherwise 0 */
+    bool again;                 /* the next poll begins as soon as this one is finished */
+    bool jobs_ran;              /* an atomic migration was running at the last poll */
+    bool kept;                  /* the current poll is recorded */
     int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */
 };
 

@@ -96,6 +96,12 @@ bool setting_usual_name(const char *name, char *usual, size_t size)
     return false;
 }
 
+void setting_forget(struct model_settings *settings, enum setting setting)
+{
+    settings->known[setting] = false;
+    settings->values[setting][0] = '\0';
+}
+
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value)
 {
     for (unsigned s = 0; s < SETTING_COUNT; s++) {
@@ -124,6 +130,7 @@ void setting_write_all(const struct model_settings *settings, struct buffer *out
 void setting_read_all(struct model_settings *settings, struct bytes text)
 {
     const char *at = text.data, *end = text.data + text.len, *newline;
+    memset(settings, 0, sizeof *settings);
     for (; at < end && (newline = memchr(at, '\n', (size_t)(end - at))) != NULL; at = newline + 1) {
         const char *blank = memchr(at, ' ', (size_t)(newline - at));
         if (blank != NULL)

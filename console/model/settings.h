@@ -57,10 +57,12 @@ bool setting_usual_name(const char *name, char *usual, size_t size);
 bool setting_is_secret(enum setting setting);
 /* Stores the value of a directive; those not listed above are ignored. */
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value);
+/* Makes the directive unknown. */
+void setting_forget(struct model_settings *settings, enum setting setting);
 /* Writes lines "NAME VALUE" of those that are known. Of secrets, only 8 bits of the checksum are
  * written: that shows whether nodes differ, but doesn't help to guess a password. */
 void setting_write_all(const struct model_settings *settings, struct buffer *out);
-/* Reads such lines; others are ignored. */
+/* Replaces the settings with those in such lines; other lines are ignored. */
 void setting_read_all(struct model_settings *settings, struct bytes text);
 /* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the
  * value quoted as a word, and at most 64 KB of them. Passwords and aliases are left out. A value of

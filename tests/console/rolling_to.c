@@ -2,6 +2,7 @@
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include "tests/support/writer.h"
 #include <stdlib.h>
@@ -227,4 +228,25 @@ Test(console_rolling_to, replace_ends_if_the_new_node_cant_read_the_data, CASE_T
     struct node *old = cluster_add_node(cluster, "redis-server");
     cr_expect_eq(slotctl("-p %d --yes replace %d %s", port, port, node_address(old)), 1);
     cr_expect(slotctl_printed("can't read the RDB format"), "%s", slotctl_output);
+}
+
+/* Redis has no cluster-databases, so the value of the previous program must not remain. */
+Test(console_rolling_to, a_dashboard_forgets_the_directives_of_the_previous_program, CASE_TEST)
+{
+    const char *include = scratch_path("databases.conf");
+    file_write_text(include, "cluster-databases 4\n");
+    cluster = cluster_start(1, 1, "include %s\nrepl-diskless-sync-delay 0\n", include);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct terminal *terminal =
+        terminal_start(120, 24, "", "%s -p %d", console_path(), node_port(primary));
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "replica");
+    node_kill(replica);
+    file_write_text(include, "");
+    node_set_program(replica, "redis-server");
+    node_restart(replica);
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "the version differs");
+    node_expect(primary, "OK", "SELECT 3");
+    node_expect(primary, "OK", "SET key value");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has keys in database 3");
+    terminal_end(terminal);
 }
