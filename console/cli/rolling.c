@@ -308,13 +308,20 @@ static void rolling_warn_of_changed_settings(
     struct cli *cli, const struct cli_node *node, const struct model_settings *before)
 {
     int index = model_find_id(cli->model, &node->id);
-    for (enum setting s = 0; index != MODEL_NOBODY && !setting_is_secret(s); s++) {
+    for (enum setting s = 0; index != MODEL_NOBODY && s < SETTING_COUNT; s++) {
         const struct model_settings *now = &cli->model->nodes[index]->settings;
-        if (before->known[s] && now->known[s] && strcmp(before->values[s], now->values[s]) != 0)
-            cli_announce(cli,
-                "warning: %s of %s has changed from \"%s\" to \"%s\". If that wasn't intended, "
-                "set it again with slotctl config set --rewrite",
-                setting_name(s), node->name, before->values[s], now->values[s]);
+        char change[2 * sizeof now->values[s] + 40] = "changed";
+        if (!before->known[s] || !now->known[s] || strcmp(before->values[s], now->values[s]) == 0)
+            continue;
+        if (!setting_is_secret(s))
+            text_print(change, sizeof change, "changed from \"%s\" to \"%s\"", before->values[s],
+                now->values[s]);
+        else if (now->values[s][0] == '\0')
+            text_print(change, sizeof change, "been removed");
+        cli_announce(cli,
+            "warning: %s of %s has %s. If that wasn't intended, correct the node's configuration "
+            "file or command line",
+            setting_name(s), node->name, change);
     }
 }
 

@@ -161,7 +161,7 @@ Test(console_rolling_resume, warns_of_a_directive_that_the_restart_has_reset, VA
     struct node *replica = cluster->nodes[1];
     const char *flag = scratch_path("flag"), *output = scratch_path("output");
     int status;
-    node_expect(replica, "OK", "CONFIG SET appendonly yes");
+    node_expect(replica, "OK", "CONFIG SET appendonly yes masterauth sesame");
     pid_t pid =
         slotctl_start(output, scratch_printf("-p %d --yes rolling --at replicas sh -c 'touch %s; "
                                              "while test -e %s; do sleep 0.1; done'",
@@ -173,6 +173,9 @@ Test(console_rolling_resume, warns_of_a_directive_that_the_restart_has_reset, VA
     wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
     const char *text = file_read(output, NULL);
     cr_expect_eq(WEXITSTATUS(status), 0, "%s", text);
+    cr_expect_not_null(
+        strstr(text, scratch_printf("masterauth of %d has been removed", node_port(replica))), "%s",
+        text);
     cr_expect_not_null(
         strstr(text, scratch_printf("appendonly of %d has changed from \"yes\" to \"no\"",
                          node_port(replica))),
