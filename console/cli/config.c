@@ -337,7 +337,7 @@ static int config_change_all(void *context)
     return run.error[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", run.error);
 }
 
-/* Shows the change, and asks. Returns an exit code. *accepts_loss: set if keys will be evicted. */
+/* Shows the change, and asks. Returns an exit code. *accepts_loss: set if a loss was shown. */
 static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     const struct config_request *request, bool *accepts_loss)
 {
@@ -538,16 +538,16 @@ const struct cli_command config_command = {
         "no longer accept connections from slotctl. undo reverts the "
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
         "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
-        "not set if ACL rules have given the default user other passwords. If a value would make a "
-        "node evict keys, --yes also requires --accept-loss.",
+        "not set if ACL rules have given the default user other passwords. If slotctl foresees "
+        "that a node would evict keys, or that a replica with the last copy could synchronize, "
+        "--yes also requires --accept-loss.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
                      .is_list = true },
         [CONFIG_REWRITE] = { "--rewrite", NULL,
             "also write the new value to the nodes' configuration files" },
         [CONFIG_UNFINISHED] = { "--unfinished", "VALUE",
             "undo the last change only if it set this value and did not finish" },
-        [CONFIG_ACCEPT_LOSS] = { "--accept-loss", NULL,
-            "proceed even if nodes would evict keys" } },
+        [CONFIG_ACCEPT_LOSS] = { "--accept-loss", NULL, "proceed even if keys would be lost" } },
     .examples = { { "slotctl -p 7001 config diff",
                       "Shows where the nodes' configuration differs." },
         { "slotctl -p 7001 config set maxmemory 2gb --rewrite",

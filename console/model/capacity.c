@@ -124,29 +124,44 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     return text;
 }
 
-/* The bytes of keys that the node evicts in its present role. */
-static int64_t capacity_to_evict_now(const struct model_node *node)
+static int64_t capacity_to_evict_in_role(const struct model_node *node, bool promoted)
 {
-    return node->replica && model_node_ignores_maxmemory(node) ? 0 : capacity_to_evict(node);
+    return node->replica && !promoted && model_node_ignores_maxmemory(node)
+               ? 0
+               : capacity_to_evict(node);
 }
 
-int64_t capacity_to_evict_after_change(
-    const struct model_node *node, const char *directive, const char *value)
+/* The replication backlog counts toward maxmemory. It is assumed to fill up. */
+static void capacity_change(struct model_node *node, const char *directive, const char *value)
 {
-    struct model_node changed = *node;
+    struct model_figures *figures = &node->figures;
     char name[100], lower[100];
+    int64_t size;
     if (!setting_usual_name(directive, name, sizeof name))
         text_print(name, sizeof name, "%s", directive);
     text_print(lower, sizeof lower, "%s", value);
     for (char *at = lower; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
-    if (strcmp(name, setting_name(SETTING_MAXMEMORY)) == 0)
-        number_parse_size(bytes_of(lower), &changed.figures.memory_max);
-    setting_keep(&changed.settings, bytes_of(name), bytes_of(lower));
-    int64_t bytes = capacity_to_evict_now(&changed);
+    setting_keep(&node->settings, bytes_of(name), bytes_of(lower));
+    if (!number_parse_size(bytes_of(lower), &size))
+        return;
+    if (strcmp(name, "maxmemory") == 0)
+        figures->memory_max = size;
+    if (strcmp(name, "repl-backlog-size") == 0 && size > figures->backlog_size &&
+        __builtin_add_overflow(figures->memory,
+            size - (figures->backlog_used > 0 ? figures->backlog_used : 0), &figures->memory))
+        figures->memory = INT64_MAX;
+}
+
+int64_t capacity_to_evict_after_change(
+    const struct model_node *node, const char *directive, const char *value, bool promoted)
+{
+    struct model_node changed = *node;
+    capacity_change(&changed, directive, value);
+    int64_t bytes = capacity_to_evict_in_role(&changed, promoted);
     bool widens =
         setting_evicts_any_key(&changed.settings) && !setting_evicts_any_key(&node->settings);
-    return widens || bytes > capacity_to_evict_now(node) ? bytes : 0;
+    return widens || bytes > capacity_to_evict_in_role(node, promoted) ? bytes : 0;
 }
 
 /* --- databases --- */

@@ -26,10 +26,10 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
-/* How many bytes of its keys the node would evict as soon as it got this value of a directive; 0
- * if that is no more than without the change. */
+/* How many bytes of its keys the node would evict with this value of a directive; 0 if that is no
+ * more than without the change. promoted: once it is a primary, instead of in its present role. */
 int64_t capacity_to_evict_after_change(
-    const struct model_node *node, const char *directive, const char *value);
+    const struct model_node *node, const char *directive, const char *value, bool promoted);
 /* The advice to prevent evictions and early expiry (clocks.h) after a promotion; empty if the node
  * would drop no keys. */
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node);

@@ -14,6 +14,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/operation/config_change_record.h"
 #include <openssl/sha.h>
 #include <stdio.h>
@@ -381,8 +382,8 @@ bool config_change_check(const struct config_request *request, struct error *err
     return true;
 }
 
-struct finding_text config_change_describe_loss(
-    const struct model *model, const char *directive, const json_t *to)
+static struct finding_text config_change_describe_evictions(
+    const struct model *model, const char *directive, const json_t *to, bool promoted)
 {
     struct finding_text text = { "" };
     struct format size;
@@ -392,7 +393,8 @@ struct finding_text config_change_describe_loss(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         const char *value = json_string_value(json_object_get(to, node->id.text));
-        int64_t own = value != NULL ? capacity_to_evict_after_change(node, directive, value) : 0;
+        int64_t own =
+            value != NULL ? capacity_to_evict_after_change(node, directive, value, promoted) : 0;
         if (own > 0 && count++ == 0)
             first = i;
         bytes += own;
@@ -400,9 +402,39 @@ struct finding_text config_change_describe_loss(
     if (count > 1)
         text_print(others, sizeof others, " and %d other node%s", count - 1, count > 2 ? "s" : "");
     if (count > 0)
-        text_print(text.text, sizeof text.text, "%s%s would evict up to %s of keys, which are lost",
-            finding_node_name(model, first).text, others, format_bytes(&size, bytes));
+        text_print(text.text, sizeof text.text, "%s%s would evict up to %s of keys%s",
+            finding_node_name(model, first).text, others, format_bytes(&size, bytes),
+            promoted ? " after a failover" : ", which are lost");
     return text;
+}
+
+/* A replica may still have the last copy only because it can't log in to its primary. */
+static struct finding_text config_change_describe_sync(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    bool is_login = secret_words_is_directive(directive) || strcmp(directive, "masteruser") == 0 ||
+                    strcmp(directive, "primaryuser") == 0;
+    for (int i = 0; is_login && i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (recovery_is_last_copy(model, i) && (json_object_get(to, node->id.text) != NULL ||
+                                                   json_object_get(to, node->primary.text) != NULL))
+            text_print(text.text, sizeof text.text,
+                "%s may then synchronize, which deletes the last copy of some keys; see slotctl "
+                "check",
+                finding_node_name(model, i).text);
+    }
+    return text;
+}
+
+struct finding_text config_change_describe_loss(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = config_change_describe_sync(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_change_describe_evictions(model, directive, to, false);
+    return text.text[0] != '\0' ? text
+                                : config_change_describe_evictions(model, directive, to, true);
 }
 
 struct config_change *config_change_start(struct client *client,

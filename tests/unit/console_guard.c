@@ -2,6 +2,7 @@
  * No node runs. */
 #include "console/model/build.h"
 #include "console/model/recovery_text.h"
+#include "console/operation/config_change.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/choice.h"
 #include "tests/support/expect_plan.h"
@@ -696,4 +697,30 @@ Test(console_guard, what_was_last_seen_is_shown_but_decides_nothing)
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_not_null(
         strstr(fake_cluster_finding(model, "last-seen")->text, "ago at 127.0.0.1:7001:"));
+}
+
+/* part: of the warning for this value on the node at the port; NULL: there is no warning. */
+static void expect_change_warning(
+    int port, const char *directive, const char *value, const char *part)
+{
+    json_t *to = json_pack("{s:s}", fake_cluster_id(port - 7001), value);
+    struct finding_text loss = config_change_describe_loss(model, directive, to);
+    cr_expect(
+        part != NULL ? strstr(loss.text, part) != NULL : loss.text[0] == '\0', "%s", loss.text);
+    json_decref(to);
+}
+
+Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
+{
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    outage_set_replica(model, ALL,
+        "master_replid:old\r\nmaster_link_down_since_seconds:20\r\nused_memory:9000000");
+    struct model_settings *settings = &model->nodes[fake_cluster_find(model, 7005)]->settings;
+    setting_keep(settings, BYTES("maxmemory-policy"), BYTES("allkeys-lru"));
+    setting_keep(settings, BYTES("replica-ignore-maxmemory"), BYTES("yes"));
+    expect_change_warning(7005, "maxmemory", "5mb", "after a failover");
+    expect_change_warning(7005, "maxmemory", "50mb", NULL);
+    expect_change_warning(7005, "masterauth", "", "7005 may then synchronize");
+    expect_change_warning(7001, "requirepass", "", "7005 may then synchronize");
+    expect_change_warning(7002, "requirepass", "", NULL);
 }
