@@ -110,7 +110,7 @@ static struct node_answer *node_query_add(struct node_query *query, const struct
     return answer;
 }
 
-uint64_t node_query_run(struct node_query *query)
+void node_query_run(struct node_query *query)
 {
     const struct model *model = query->tui->model;
     int64_t now = client_now();
@@ -131,6 +131,10 @@ uint64_t node_query_run(struct node_query *query)
         client_node_set_address(answer->connection, &node->address);
         node_query_ask(answer);
     }
+}
+
+uint64_t node_query_changes(const struct node_query *query)
+{
     return query->changes;
 }
 

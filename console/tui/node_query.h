@@ -38,9 +38,11 @@ struct node_answer {
 struct node_query *node_query_new(struct tui *tui,
     const char *const commands[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS], int64_t interval_ms);
 void node_query_free(struct node_query *query);
-/* Queries the nodes whose interval has passed. Called whenever the view is drawn. Returns a number
- * that changes when there are new replies or nodes have left. */
-uint64_t node_query_run(struct node_query *query);
+/* Queries the nodes whose interval has passed. Called whenever the view is drawn. */
+void node_query_run(struct node_query *query);
+/* A number that changes when there are new replies or nodes have left. Pointers into the earlier
+ * replies are invalid then. That can happen in any turn of the event loop. */
+uint64_t node_query_changes(const struct node_query *query);
 /* Asks all nodes now. */
 void node_query_repeat(struct node_query *query);
 /* All nodes that have been asked. Valid until the next node_query_run. */

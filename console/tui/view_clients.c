@@ -58,7 +58,8 @@ static void view_clients_update(struct list *list, const void *items, int count,
 static struct list *view_clients_list(struct tui *tui, void *state)
 {
     struct view_clients *view = state;
-    uint64_t changes = node_query_run(view->answers);
+    node_query_run(view->answers);
+    uint64_t changes = node_query_changes(view->answers);
     if (changes != view->changes) {
         bool had_rates = view->clients.has_rates;
         view->changes = changes;

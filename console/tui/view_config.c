@@ -51,7 +51,9 @@ static struct list *view_config_list(struct tui *tui, void *state)
 {
     struct view_config *view = state;
     /* A change uses the connections of the query, which closes some when it runs. */
-    uint64_t changes = view->change == NULL ? node_query_run(view->answers) : view->changes;
+    if (view->change == NULL)
+        node_query_run(view->answers);
+    uint64_t changes = node_query_changes(view->answers);
     if (changes != view->changes) {
         view->changes = changes;
         directives_read(&view->directives, view->answers);

@@ -61,7 +61,8 @@ static void view_slow_log_close(struct tui *tui, void *state)
 static struct list *view_slow_log_list(struct tui *tui, void *state)
 {
     struct view_slow_log *view = state;
-    uint64_t changes = node_query_run(view->answers);
+    node_query_run(view->answers);
+    uint64_t changes = node_query_changes(view->answers);
     if (changes != view->changes) {
         view->changes = changes;
         slow_log_read(&view->log, view->answers);

@@ -385,6 +385,25 @@ Test(tui_views, directives_change_and_change_back)
     quit(terminal);
 }
 
+/* The undo dialog asks the nodes for their directives, and the replies arrive during the change. */
+Test(tui_views, directives_are_drawn_from_the_newest_replies, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    setenv("XDG_STATE_HOME", scratch_path("state"), 1);
+    cr_assert_eq(slotctl("-p %d --yes config set timeout 900", cluster_first_port(cluster)), 0);
+    struct terminal *terminal = open_view(cluster, "7", "appendonly");
+    for (int i = 0; i < 2; i++)
+        node_pause(cluster->nodes[i]);
+    press(terminal, "u", "Restore the old value");
+    press_away(terminal, "Down Enter", "Restore the old value");
+    node_resume(cluster->nodes[0]);
+    node_expect(cluster->nodes[0], "PONG", "PING");
+    press(terminal, "/", "shows only rows that contain this");
+    enter(terminal, "maxclients", "10000");
+    node_resume(cluster->nodes[1]);
+    terminal_end(terminal);
+}
+
 Test(tui_views, killed_operations_go_on, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
