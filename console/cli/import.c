@@ -57,6 +57,8 @@ static size_t import_copy_part(struct import *import, struct import_key *keys, s
     for (size_t i = 0; i < count; i++) {
         keys[i].gone = keys[i].value == NULL;
         import->strays += keys[i].gone && keys[i].elsewhere && !import->changed;
+        if (keys[i].gone && keys[i].elsewhere && import->follower != NULL)
+            import_follow_note_stray(import->follower, keys[i].name);
         if (!keys[i].gone) {
             if (import->failure[0] == '\0')
                 import_write_value(import, &keys[i]);
@@ -254,16 +256,14 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
     }
 }
 
-static struct error import_describe_strays(const struct import *import)
+static struct error import_describe_strays(const struct import *import, const char *next)
 {
     struct error text;
     struct format keys;
     error_set(&text,
         "%s could not be copied: the source has keys on nodes that don't own their slots, where "
         "clients can't access them. Run slotctl fix on the source%s",
-        format_keys(&keys, import->strays),
-        import->follow ? " before you switch over; this import then copies them"
-                       : ", and then import again");
+        format_keys(&keys, import->strays), next);
     return text;
 }
 
@@ -384,9 +384,11 @@ static int import_report(struct import *import, const struct cli_keys *total)
             operation_file_undone(cli->file);
         return cli_keys_fail_refused(cli, total);
     }
-    if (import->failure[0] == '\0' && import->strays > 0 && !import->follow &&
-        import->refusal.text[0] == '\0')
-        import->refusal = import_describe_strays(import);
+    if (import->failure[0] == '\0' && import->strays > 0 && import->refusal.text[0] == '\0')
+        import->refusal = import_describe_strays(
+            import, import->follow
+                        ? ", and then import again without --follow; all other keys are up to date"
+                        : ", and then import again");
     if (import->failure[0] == '\0')
         return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
                    ? CLI_DONE
@@ -424,7 +426,7 @@ static int import_copy_all(void *context)
     if (loss.text[0] != '\0' && import->follow)
         cli_announce(cli, "warning: %s", loss.text);
     import_poll_sources(import);
-    struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
+    import->follower = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
         import_read_functions(import);
     if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))
@@ -433,7 +435,8 @@ static int import_copy_all(void *context)
         import_keep_failure(import, total.failure);
     cli_progress_end(cli);
     if (import->failure[0] == '\0' && import->match == NULL)
-        import->strays += import_count_hidden_keys(import);
+        import->hidden = import_count_hidden_keys(import);
+    import->strays += import->hidden;
     if (import->failure[0] == '\0')
         import_check_link(import); /* it may have been lost meanwhile */
     cli_set(cli, "stale", json_boolean(import->stale));
@@ -448,18 +451,16 @@ static int import_copy_all(void *context)
                                     "import, so back up this cluster before you overwrite them"
                                   : "--replace overwrites them");
     cli_print(cli, "\n");
-    if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
-        cli_announce(cli, "warning: %s", import_describe_strays(import).text);
-    if (follow != NULL && import->failure[0] == '\0') {
+    if (import->follow && import->failure[0] == '\0') {
+        if (import->strays > 0)
+            cli_announce(cli, "warning: %s",
+                import_describe_strays(
+                    import, " before you switch over; this import then copies them")
+                    .text);
         import_report_evictions(import); /* before the user decides to switch over */
-        import_follow_run(follow, &total);
+        import_follow_run(import->follower, &total);
     }
-    if (follow != NULL && import->failure[0] == '\0' && import->strays > 0)
-        cli_announce(cli,
-            "warning: unless you have repaired the source meanwhile, this cluster is missing the "
-            "%s that could not be copied",
-            format_keys(&count, import->strays));
-    import_follow_free(follow);
+    import_follow_free(import->follower);
     if (import->failure[0] == '\0')
         import_report_evictions(import);
     int code = import_report(import, &total);

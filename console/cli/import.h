@@ -49,13 +49,15 @@ struct import {
     bool moving;             /* keys have left the node that listed them */
     unsigned elsewhere;      /* how many keys another node had */
     int64_t strays;          /* keys that a scan has listed, but that their slot's owner lacks */
+    int64_t hidden;          /* keys that SCAN didn't list, see import_count_hidden_keys */
     bool outdated;           /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
-    struct cli_database from;   /* that is being read */
-    struct client_node *source; /* that is being read; belongs to `reader` */
-    const char *name, *match;   /* as given; match NULL: all keys */
-    bool replace, follow;       /* the options */
-    bool changed;               /* the keys being read were named by a stream, not by SCAN */
+    struct cli_database from;       /* that is being read */
+    struct client_node *source;     /* that is being read; belongs to `reader` */
+    const char *name, *match;       /* as given; match NULL: all keys */
+    bool replace, follow;           /* the options */
+    struct import_follow *follower; /* owned; NULL without --follow, and before the copy */
+    bool changed;                   /* the keys being read were named by a stream, not by SCAN */
     struct cli_keys *written;
     int64_t done; /* keys copied before */
     struct import_key keys[IMPORT_GROUP_MAX];
@@ -154,8 +156,11 @@ void import_copy_sources(void *import, struct cli_keys *keys);
 /* Begins to collect the names of the keys that change at the source. The caller frees the result,
  * also after a failure. */
 struct import_follow *import_follow_start(struct import *import);
+/* Remembers a key that import->source has named, but that the owner of its slot doesn't have. */
+void import_follow_note_stray(struct import_follow *follow, struct bytes name);
 /* Copies changed keys until the user has asked to finish and the source has no more writes, or
- * until a failure. Keys that the cluster refuses are added to `total`. */
+ * until a failure. Keys that the cluster refuses are added to `total`. Sets import->strays to the
+ * number of those that are still inaccessible at the end. */
 void import_follow_run(struct import_follow *follow, struct cli_keys *total);
 void import_follow_free(struct import_follow *follow); /* NULL is fine */
 

@@ -7,7 +7,10 @@
  * first copy need no common starting point, and slots may move on both sides.
  *
  * A key is deleted here only if the stream has named it. If the source is flushed or its stream
- * ends, the import ends, because the cluster may have the last copy of the data then. */
+ * ends, the import ends, because the cluster may have the last copy of the data then.
+ *
+ * A stray is a key on a node that doesn't own its slot, as after an interrupted move. It can become
+ * accessible without a write, when that node gets the slot. So strays are read again at the end. */
 #include "common/glob.h"
 #include "common/memory.h"
 #include "common/number.h"
@@ -15,6 +18,8 @@
 #include "console/cli/import.h"
 #include "console/client/changed_keys.h"
 #include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
 #include "console/model/format.h"
 #include <event2/event.h>
 #include <poll.h>
@@ -40,6 +45,7 @@ struct follow_source {
     struct changed_keys *feed; /* owned */
     json_t *changed;           /* owned; {"DATABASE": {"KEY": null}} */
     size_t changed_bytes;
+    json_t *strays; /* owned; like `changed`; some may have been deleted instead */
 };
 
 /* A node of the cluster, as it was when it was first seen as a primary. */
@@ -58,6 +64,7 @@ struct import_follow {
     int64_t checked;         /* client_now() when they were last asked */
     struct slot_set deleted; /* slots in which keys were deleted */
     size_t changed_bytes;    /* of all sources */
+    size_t stray_bytes;      /* the same */
     json_t *libraries;       /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
@@ -66,6 +73,20 @@ struct import_follow {
     int64_t shown; /* client_now() of the last line */
 };
 
+/* Adds a key to {"DATABASE": {"KEY": null}}. Returns the bytes that this has taken. */
+static size_t follow_add_name(json_t *all, uint64_t database, struct bytes name)
+{
+    char number[NUMBER_TEXT_MAX + 1];
+    number[number_format_unsigned(number, database)] = '\0';
+    if (json_object_get(all, number) == NULL)
+        json_object_set_new(all, number, json_object());
+    json_t *names = json_object_get(all, number);
+    if (json_object_getn(names, name.data, name.len) != NULL)
+        return 0;
+    json_object_setn_new_nocheck(names, name.data, name.len, json_null());
+    return name.len + NAME_OVERHEAD;
+}
+
 /* --- what the streams report --- */
 
 static void follow_on_key(void *context, uint64_t database, struct bytes name, bool deletes)
@@ -73,22 +94,15 @@ static void follow_on_key(void *context, uint64_t database, struct bytes name, b
     struct follow_source *source = context;
     struct import_follow *follow = source->follow;
     struct import *import = follow->import;
-    char number[NUMBER_TEXT_MAX + 1];
     if (import->failure[0] != '\0' ||
         (import->databases.only >= 0 && database != (uint64_t)import->databases.only) ||
         (import->match != NULL && !glob_matches(bytes_of(import->match), name, false)))
         return;
     if (!deletes && follow->written.count == 0)
         cli_key_list_add(&follow->written, name);
-    number[number_format_unsigned(number, database)] = '\0';
-    if (json_object_get(source->changed, number) == NULL)
-        json_object_set_new(source->changed, number, json_object());
-    json_t *names = json_object_get(source->changed, number);
-    if (json_object_getn(names, name.data, name.len) != NULL)
-        return;
-    json_object_setn_new_nocheck(names, name.data, name.len, json_null());
-    source->changed_bytes += name.len + NAME_OVERHEAD;
-    follow->changed_bytes += name.len + NAME_OVERHEAD;
+    size_t bytes = follow_add_name(source->changed, database, name);
+    source->changed_bytes += bytes;
+    follow->changed_bytes += bytes;
     if (follow->changed_bytes > NAMES_MAX)
         import_keep_failure(
             import, "keys are changing on the source faster than they can be copied");
@@ -189,20 +203,27 @@ static void follow_copy_database(struct follow_source *source, uint64_t number, 
     }
 }
 
+/* Frees the names. */
+static void follow_copy_names(struct follow_source *source, json_t *all)
+{
+    const char *number;
+    json_t *names;
+    json_object_foreach(all, number, names)
+    {
+        follow_copy_database(source, strtoull(number, NULL, 10), names);
+    }
+    json_decref(all);
+}
+
 /* Afterwards the cluster has all writes that this primary had executed before the call. */
 static void follow_copy_source(struct follow_source *source)
 {
     int64_t offset = changed_keys_catch_up(source->feed);
-    json_t *changed = source->changed, *names;
-    const char *number;
+    json_t *changed = source->changed;
     source->changed = json_object();
     source->follow->changed_bytes -= source->changed_bytes;
     source->changed_bytes = 0;
-    json_object_foreach(changed, number, names)
-    {
-        follow_copy_database(source, strtoull(number, NULL, 10), names);
-    }
-    json_decref(changed);
+    follow_copy_names(source, changed);
     if (!follow_has_failed(source->follow))
         changed_keys_acknowledge(source->feed, offset);
 }
@@ -235,6 +256,82 @@ static void follow_copy_changes(struct import_follow *follow)
         follow_check_primaries(follow);
     if (!cli_keys_look(import->written))
         import_keep_failure(import, import->written->failure);
+}
+
+/* --- strays --- */
+
+void import_follow_note_stray(struct import_follow *follow, struct bytes name)
+{
+    struct import *import = follow->import;
+    for (size_t i = 0; i < follow->source_count; i++)
+        if (address_equal(&follow->sources[i].address, client_node_address(import->source)))
+            follow->stray_bytes +=
+                follow_add_name(follow->sources[i].strays, import->from.number, name);
+    if (follow->stray_bytes > NAMES_MAX)
+        import_keep_failure(
+            import, "the source has too many keys on nodes that don't own their slots");
+}
+
+/* Whether import->source still has the key. Unless it is importing the slot, it only tells whether
+ * it has any key there. */
+static bool follow_has_stray(struct import *import, struct bytes name)
+{
+    char slot[NUMBER_TEXT_MAX];
+    struct bytes exists[] = { BYTES("EXISTS"), name }, count[] = { BYTES("CLUSTER"),
+        BYTES("COUNTKEYSINSLOT"), { slot, number_format(slot, slot_of_key(name)) } };
+    struct error error;
+    freeReplyObject(client_node_ask(import->source, &BYTES("ASKING"), 1, 0, &error));
+    redisReply *reply = client_node_ask(import->source, exists, 2, 0, &error);
+    if (reply_error_is(reply, "MOVED")) {
+        freeReplyObject(reply);
+        reply = client_node_ask(import->source, count, 3, 0, &error);
+    }
+    bool has =
+        reply_is_error(reply) ? !reply_error_is(reply, "ASK") : reply == NULL || reply->integer > 0;
+    freeReplyObject(reply);
+    return has;
+}
+
+static int64_t follow_count_strays(struct follow_source *source)
+{
+    struct import *import = source->follow->import;
+    const char *number;
+    json_t *names;
+    int64_t count = 0;
+    json_object_foreach(source->strays, number, names)
+    {
+        import_open_source(import, &source->address, (unsigned)strtoul(number, NULL, 10));
+        for (void *at = json_object_iter(names); at != NULL && !follow_has_failed(source->follow);
+             at = json_object_iter_next(names, at))
+            count += follow_has_stray(
+                import, (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) });
+    }
+    return count;
+}
+
+/* Copies the strays that have become accessible, and counts the others. The names of hidden keys
+ * aren't known, so all keys are copied again if slots have changed owners. */
+static void follow_copy_strays(struct import_follow *follow)
+{
+    struct import *import = follow->import;
+    if (import->hidden > 0 && import_look_at_moves(import)) {
+        import->changed = false;
+        import_check_sources(import);
+        import_copy_sources(import, import->written);
+        import->changed = true;
+        if (import->outdated)
+            import_keep_failure(
+                import, "slots are being moved on the source: some keys may be missing");
+    }
+    int64_t strays = 0;
+    follow->stray_bytes = 0;
+    for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++) {
+        json_t *names = follow->sources[i].strays;
+        follow->sources[i].strays = json_object();
+        follow_copy_names(&follow->sources[i], names);
+        strays += follow_count_strays(&follow->sources[i]);
+    }
+    import->strays = strays + (import->match == NULL ? import_count_hidden_keys(import) : 0);
 }
 
 /* --- whether the cluster still has what was copied --- */
@@ -351,11 +448,15 @@ static void follow_copy_until_finished(struct import_follow *follow)
             quiet = begun;
             follow->shown = 0;
         }
+        bool is_last = quiet != 0 && begun - quiet >= QUIET_MS;
         follow_copy_changes(follow);
+        if (is_last && follow->written.count == 0 && !follow_has_failed(follow)) {
+            follow_copy_strays(follow);
+            follow_copy_changes(follow); /* that may have taken long */
+        }
         if (!follow_has_failed(follow) && begun - follow->checked >= CHECK_EVERY_MS)
             follow_check_cluster(follow);
-        if (follow_has_failed(follow) ||
-            (quiet != 0 && follow->written.count == 0 && begun - quiet >= QUIET_MS))
+        if (follow_has_failed(follow) || (is_last && follow->written.count == 0))
             return;
         follow_show(follow, client_now() - (complete != 0 ? complete : begun));
         complete = begun;
@@ -409,7 +510,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     cli_progress_end(cli);
     cli_set(cli, "changes", json_integer(keys.written));
     cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));
-    if (!follow_has_failed(follow) && total->refused.count == 0)
+    if (!follow_has_failed(follow) && total->refused.count == 0 && follow->import->strays == 0)
         cli_print(cli, "finished: the cluster has all writes from the source\n");
 }
 
@@ -428,6 +529,7 @@ struct import_follow *import_follow_start(struct import *import)
         source->follow = follow;
         source->address = import->sources[follow->source_count++];
         source->changed = json_object();
+        source->strays = json_object();
         source->feed = changed_keys_start(import->client, &source->address,
             &(struct changed_keys_receiver){
                 follow_on_key, follow_on_functions, follow_on_failure, source });
@@ -442,6 +544,7 @@ void import_follow_free(struct import_follow *follow)
     for (size_t i = 0; i < follow->source_count; i++) {
         changed_keys_free(follow->sources[i].feed);
         json_decref(follow->sources[i].changed);
+        json_decref(follow->sources[i].strays);
     }
     event_free(follow->signal);
     json_decref(follow->libraries);

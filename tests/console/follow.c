@@ -421,3 +421,47 @@ Test(console_follow, only_an_enter_after_the_first_copy_finishes)
     terminal_press(terminal, "Enter");
     terminal_wait(terminal, 30000, "ended: 0");
 }
+
+/* Half of the keys of slot 15495 move from the third primary to the first, and then the third
+ * forgets the move. */
+static void strand_keys(struct cluster *source)
+{
+    struct node *from = source->nodes[2], *to = source->nodes[0];
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(from));
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(to));
+    node_expect(from, "OK", "MIGRATE 127.0.0.1 %d {a}1 0 10000", node_port(to));
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 STABLE");
+}
+
+static struct cluster *start_source_for_strays(void)
+{
+    struct cluster *source = cluster_start(3, 0, quick_sync);
+    node_expect(source->nodes[2], "OK", "MSET {a}1 one {a}2 two");
+    return source;
+}
+
+Test(console_follow, keys_that_a_finished_move_makes_accessible_are_copied, VARIANT_TEST)
+{
+    struct cluster *source = start_source_for_strays();
+    strand_keys(source);
+    start_import(source->nodes[0], "");
+    wait_until_following();
+    cr_expect(has_printed("1 key could not be copied"));
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 15495 --move-method keys",
+                     cluster_first_port(source), node_port(source->nodes[0])),
+        0, "%s", slotctl_output);
+    finish_import();
+    cr_expect_eq(expect_copied(source->nodes[0]), 2);
+}
+
+Test(console_follow, keys_that_have_become_inaccessible_are_reported, VARIANT_TEST)
+{
+    struct cluster *source = start_source_for_strays();
+    start_import(source->nodes[0], "");
+    wait_until_following();
+    kill(import, SIGSTOP);
+    strand_keys(source);
+    kill(import, SIGCONT);
+    kill(import, SIGUSR1);
+    expect_end(1, "1 key could not be copied");
+}
