@@ -93,7 +93,7 @@ bool outage_starts_primary(const char *way, bool has_aof)
 
 /* Returns how many keys remain if an operator follows the advice. The append-only file was enabled
  * with CONFIG SET. */
-static int follow(
+static int outage_follow(
     const char *advice, const struct outage_disk *disk, const struct outage_copy *copy)
 {
     bool has_aof = strcmp(disk->appendonly, "yes") == 0;
@@ -114,7 +114,7 @@ void outage_expect_no_loss(
     struct error error;
     cr_expect_eq(
         recovery_find(model, primary, MODEL_NOBODY).copy, copy->kind, "%s", finding->advice);
-    cr_expect_eq(follow(finding->advice, disk, copy), most, "%s", finding->advice);
+    cr_expect_eq(outage_follow(finding->advice, disk, copy), most, "%s", finding->advice);
     bool fixes = plan_repair(model, finding, NULL, &plan, &error);
     if (fixes) {
         cr_expect_eq(copy->keys, most, "fix doesn't ask: %s", finding->advice);
