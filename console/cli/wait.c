@@ -4,6 +4,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
+#include "console/model/permission.h"
 #include "console/model/poll.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -36,6 +37,7 @@ struct waiting {
     struct node_id only;         /* the replica that counts; empty: all */
     bool patient;                /* without a limit */
     bool holds;                  /* the state is reached */
+    int64_t started;             /* client_now() */
     uint64_t rounds;             /* of the model; data from before these may be out of date */
     struct wait_target *targets; /* owned */
     size_t target_count, target_capacity;
@@ -72,6 +74,18 @@ static bool wait_misses(struct waiting *waiting, const char *format, ...)
     return false;
 }
 
+/* A node that is running, but refuses slotctl, keeps its earlier view and figures in the model.
+ * They may be those of the process before a restart. */
+static bool wait_has_answer(struct waiting *waiting, int index)
+{
+    const struct model_node *node = waiting->model->nodes[index];
+    struct finding_text name = finding_node_name(waiting->model, index);
+    if (model_node_is_lost(node))
+        return wait_misses(waiting, "%s %s", name.text, finding_node_state(node).text);
+    return (node->has_view && node->contact == MODEL_ANSWERED) ||
+           wait_misses(waiting, "%s doesn't answer: %s", name.text, node->trouble);
+}
+
 /* A replica that is down doesn't count: the cluster works without it. */
 static bool wait_is_ok(struct waiting *waiting)
 {
@@ -93,10 +107,9 @@ static bool wait_is_agreed(struct waiting *waiting)
     char one[64], other[64];
     int64_t age;
     for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
         model_node_name(model, i, one, sizeof one);
-        if (model_node_is_lost(node) || !node->has_view)
-            return wait_misses(waiting, "%s %s", one, finding_node_state(node).text);
+        if (!wait_has_answer(waiting, i))
+            return false;
         for (int j = 0; j < (int)model->node_count; j++) {
             enum model_opinion opinion = model_opinion(model, i, j, &age);
             if (opinion != MODEL_THINKS_SELF && opinion != MODEL_THINKS_OK) {
@@ -131,6 +144,10 @@ static bool wait_is_synced(struct waiting *waiting)
                                            : !node->replica)
             continue;
         model_node_name(model, i, name, sizeof name);
+        if (!wait_has_answer(waiting, i))
+            return false;
+        if (node->figures_at < waiting->started)
+            return wait_misses(waiting, "replica %s doesn't answer INFO", name);
         if (model_cannot_load(model, node))
             return wait_misses(waiting, "%s", finding_describe_unreadable(model, i).text);
         if (primary == MODEL_NOBODY || !node->figures.link_up)
@@ -149,14 +166,19 @@ static bool wait_counts(const struct waiting *waiting, const struct model_node *
     return !node_id_is_set(&waiting->only) || node_id_equal(&waiting->only, &node->id);
 }
 
-/* Whether a replica that answers gets no data that it can read, although its primary could send
- * some. */
+/* Whether a node refuses slotctl, or a replica that answers gets no data that it can read, although
+ * its primary could send some. */
 static bool wait_is_idle(const struct waiting *waiting)
 {
     const struct model *model = waiting->model;
     for (size_t i = 0; waiting->state == WAIT_SYNCED && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool refuses = node->contact == MODEL_ANSWERED
+                           ? permission_is_refused(node, PERMISSION_INFO)
+                           : model_node_responds(node) && node->contact != MODEL_SCRIPT_RUNS;
+        if (refuses && wait_counts(waiting, node))
+            return true;
         if (primary != MODEL_NOBODY && wait_counts(waiting, node) && !model_node_is_lost(node) &&
             !node->figures.link_up && (!node->syncs || model_cannot_load(model, node)) &&
             !node->figures.loading && model_node_is_serving(model->nodes[primary]))
@@ -249,6 +271,7 @@ static int wait_until(
         .state = state,
         .only = *only,
         .patient = limit < 0,
+        .started = start,
         .said_at = start };
     struct format age;
     waiting.rounds = model_poll_request_round(model);

@@ -181,3 +181,15 @@ Test(console_rolling_resume, warns_of_a_directive_that_the_restart_has_reset, VA
                          node_port(replica))),
         "%s", text);
 }
+
+/* The model still has what the node reported before its restart. */
+Test(console_rolling_resume, stops_at_a_node_that_returns_with_another_password, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    cr_expect_eq(slotctl("-p %d --yes rolling --at replicas sh -c 'redis-cli -p {port} config set "
+                         "requirepass other; redis-cli -a other -p {port} client kill type normal'",
+                     node_port(cluster->nodes[0])),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("%d doesn't answer", node_port(cluster->nodes[1]))),
+        "%s", slotctl_output);
+}
