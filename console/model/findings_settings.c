@@ -57,7 +57,13 @@ static void findings_find_other_settings(
             continue;
         finding->setting = s;
         /* Nodes may differ in persistence on purpose, and the majority's value may disable it. */
-        if (setting_is_secret(s) || s == SETTING_SAVE || s == SETTING_APPENDONLY)
+        if (s == SETTING_SAVE || s == SETTING_APPENDONLY)
+            finding_advise(finding,
+                "if a restart has changed the value on a node, copy its RDB and append-only files "
+                "first: they may have keys that it hasn't loaded, and would be overwritten. Then "
+                "run slotctl config set %s VALUE",
+                setting_name(s));
+        else if (setting_is_secret(s))
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));
         else if (s == SETTING_DATABASES)
             finding_advise(finding, "raise it in the configuration files; this requires a restart");

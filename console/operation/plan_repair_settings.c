@@ -300,6 +300,26 @@ static int64_t plan_repair_safety(
     }
 }
 
+/* Whether the node would refuse commands with this value. */
+static bool plan_repair_stops_clients(const struct model *model, const struct model_node *node,
+    enum setting setting, const char *value)
+{
+    switch (setting) {
+    case SETTING_MIN_REPLICAS:
+        return node->slot_count > 0 && node->figures.replicas < atoll(value);
+    case SETTING_MAXMEMORY_POLICY:
+        return node->figures.evicted > 0 && strncmp(value, "allkeys-", 8) != 0;
+    case SETTING_FULL_COVERAGE:
+        return strcmp(value, "yes") == 0 && model->served < SLOT_COUNT;
+    case SETTING_READS_WHEN_DOWN:
+        return strcmp(value, "no") == 0 && !node->says_ok;
+    case SETTING_STOP_WRITES:
+        return strcmp(value, "yes") == 0 && model_node_has_disk_error(node);
+    default:
+        return false;
+    }
+}
+
 bool plan_repair_setting(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -327,6 +347,12 @@ bool plan_repair_setting(const struct repair *repair)
                 "most nodes have %s, but with that value %s could lose data that it keeps with %s. "
                 "Choose a value for all nodes: slotctl config set %s VALUE",
                 value, finding_node_name(model, i).text, own, name);
+        if (plan_repair_stops_clients(model, model->nodes[i], setting, value))
+            return error_set(repair->error,
+                "most nodes have %s, but with that value %s could refuse commands that it accepts "
+                "now. "
+                "Choose a value for all nodes: slotctl config set %s VALUE",
+                value, finding_node_name(model, i).text, name);
         plan_add_node(repair->plan, model, i);
     }
     if (repair->plan->node_count == 0)
