@@ -10,9 +10,8 @@
 
 enum { SETTINGS_MS = 30000 /* between two requests for a node's directives */ };
 
-/* A user without the permission for CONFIG gets an error, and the values stay unknown. The replies
- * come in the order of enum setting. An empty one means that the node's program lacks a directive,
- * which an earlier program at this address may have had. */
+/* The replies come in the order of enum setting. If the node refuses CONFIG or lacks the directive,
+ * the value becomes unknown: it may be that of an earlier process. */
 static void probe_take_setting(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
@@ -23,7 +22,8 @@ static void probe_take_setting(void *context, struct client_answer *answer)
     if (answer->error == NULL && reply != NULL && reply->elements == 2 &&
         reply_text(reply->element[0], &name) && reply_text(reply->element[1], &value))
         setting_keep(&probe->node->settings, name, value);
-    if (answer->error == NULL && reply != NULL && reply->elements == 0)
+    if (permission_is_denial(reply) ||
+        (answer->error == NULL && reply != NULL && reply->elements == 0))
         setting_forget(&probe->node->settings, setting);
     if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
         probe_keep_settings(probe);
