@@ -539,7 +539,8 @@ const struct cli_command config_command = {
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
         "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
         "not set if ACL rules have given the default user other passwords. If slotctl foresees "
-        "that a node would evict keys, or that a replica with the last copy could synchronize, "
+        "that a node would evict keys, or that a replica could synchronize or be elected with a "
+        "loss of data, "
         "--yes also requires --accept-loss.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
                      .is_list = true },

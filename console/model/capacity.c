@@ -124,14 +124,19 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     return text;
 }
 
-static int64_t capacity_to_evict_in_role(const struct model_node *node, bool promoted)
+/* The replication backlog counts toward maxmemory, and is assumed to fill up if it is in use. */
+static int64_t capacity_to_evict_in_time(struct model_node node, bool promoted)
 {
-    return node->replica && !promoted && model_node_ignores_maxmemory(node)
-               ? 0
-               : capacity_to_evict(node);
+    struct model_figures *figures = &node.figures;
+    int64_t unfilled =
+        figures->backlog_size - (figures->backlog_used > 0 ? figures->backlog_used : 0);
+    if (node.replica && !promoted && model_node_ignores_maxmemory(&node))
+        return 0;
+    if ((node.replica || figures->replicas > 0) && unfilled > 0)
+        figures->memory += unfilled < INT64_MAX / 2 ? unfilled : INT64_MAX / 2;
+    return capacity_to_evict(&node);
 }
 
-/* The replication backlog counts toward maxmemory. It is assumed to fill up. */
 static void capacity_change(struct model_node *node, const char *directive, const char *value)
 {
     struct model_figures *figures = &node->figures;
@@ -147,10 +152,8 @@ static void capacity_change(struct model_node *node, const char *directive, cons
         return;
     if (strcmp(name, "maxmemory") == 0)
         figures->memory_max = size;
-    if (strcmp(name, "repl-backlog-size") == 0 && size > figures->backlog_size &&
-        __builtin_add_overflow(figures->memory,
-            size - (figures->backlog_used > 0 ? figures->backlog_used : 0), &figures->memory))
-        figures->memory = INT64_MAX;
+    if (strcmp(name, "repl-backlog-size") == 0)
+        figures->backlog_size = size;
 }
 
 int64_t capacity_to_evict_after_change(
@@ -158,10 +161,10 @@ int64_t capacity_to_evict_after_change(
 {
     struct model_node changed = *node;
     capacity_change(&changed, directive, value);
-    int64_t bytes = capacity_to_evict_in_role(&changed, promoted);
+    int64_t bytes = capacity_to_evict_in_time(changed, promoted);
     bool widens =
         setting_evicts_any_key(&changed.settings) && !setting_evicts_any_key(&node->settings);
-    return widens || bytes > capacity_to_evict_in_role(node, promoted) ? bytes : 0;
+    return widens || bytes > capacity_to_evict_in_time(*node, promoted) ? bytes : 0;
 }
 
 /* --- databases --- */

@@ -417,10 +417,35 @@ static struct finding_text config_change_describe_sync(
                     strcmp(directive, "primaryuser") == 0;
     for (int i = 0; is_login && i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (recovery_is_last_copy(model, i) && (json_object_get(to, node->id.text) != NULL ||
-                                                   json_object_get(to, node->primary.text) != NULL))
+        if (recovery_risks_sync(model, i) && (json_object_get(to, node->id.text) != NULL ||
+                                                 json_object_get(to, node->primary.text) != NULL))
             text_print(text.text, sizeof text.text,
-                "%s may then synchronize, which deletes the last copy of some keys; see slotctl "
+                "%s may then synchronize, which deletes any writes that its primary lacks; see "
+                "slotctl check",
+                finding_node_name(model, i).text);
+    }
+    return text;
+}
+
+/* These directives may be all that keeps an outdated replica from replacing a lost primary. */
+static struct finding_text config_change_describe_election(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->id.text));
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (value == NULL || primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
+            continue;
+        bool may_permit =
+            strstr(directive, "-validity-factor") != NULL ||
+            strcmp(directive, "cluster-node-timeout") == 0 ||
+            strstr(directive, "repl-ping-") == directive ||
+            (strstr(directive, "-no-failover") != NULL && strcasecmp(value, "no") == 0);
+        if (may_permit && recovery_find(model, primary, i).copy != RECOVERY_FULL_COPY)
+            text_print(text.text, sizeof text.text,
+                "%s may then be elected, although it lacks writes of its primary; see slotctl "
                 "check",
                 finding_node_name(model, i).text);
     }
@@ -431,6 +456,8 @@ struct finding_text config_change_describe_loss(
     const struct model *model, const char *directive, const json_t *to)
 {
     struct finding_text text = config_change_describe_sync(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_change_describe_election(model, directive, to);
     if (text.text[0] == '\0')
         text = config_change_describe_evictions(model, directive, to, false);
     return text.text[0] != '\0' ? text

@@ -43,7 +43,7 @@ struct config_request {
  * node the address of another: neither could be reached any more. */
 bool config_change_check(const struct config_request *request, struct error *error);
 /* The warning for the confirmation if these values, as in a request, would make nodes evict keys,
- * or could let a last copy synchronize; otherwise empty. */
+ * or could let a replica synchronize or take over with a loss; otherwise empty. */
 struct finding_text config_change_describe_loss(
     const struct model *model, const char *directive, const json_t *to);
 /* Starts; NULL: the change is refused, or the old values can't be kept. Nothing is changed then.

@@ -469,7 +469,6 @@ Test(console_config, evictions_have_to_be_accepted)
     press(terminal, "u", "would evict up to");
     terminal_end(terminal);
 
-    cr_expect_eq(slotctl("%s set repl-backlog-size 1gb", config), 1, "%s", slotctl_output);
     cr_assert_eq(slotctl("%s set maxmemory-policy noeviction", config), 0, "%s", slotctl_output);
     cr_assert_eq(slotctl("%s set maxmemory 10mb", config), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s set maxmemory-policy ALLKEYS-LFU", config), 1, "%s", slotctl_output);
