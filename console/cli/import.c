@@ -261,8 +261,9 @@ static struct error import_describe_strays(const struct import *import, const ch
     struct error text;
     struct format keys;
     error_set(&text,
-        "%s could not be copied: the source has keys on nodes that don't own their slots, where "
+        "%s%s could not be copied: the source has keys on nodes that don't own their slots, where "
         "clients can't access them. Run slotctl fix on the source%s",
+        import->match != NULL && import->has_hidden ? "up to " : "",
         format_keys(&keys, import->strays), next);
     return text;
 }
@@ -385,10 +386,9 @@ static int import_report(struct import *import, const struct cli_keys *total)
         return cli_keys_fail_refused(cli, total);
     }
     if (import->failure[0] == '\0' && import->strays > 0 && import->refusal.text[0] == '\0')
-        import->refusal = import_describe_strays(
-            import, import->follow
-                        ? ", and then import again without --follow; all other keys are up to date"
-                        : ", and then import again");
+        import->refusal = import_describe_strays(import,
+            import->follow ? ", and import again with --follow --replace before you switch over"
+                           : ", and then import again");
     if (import->failure[0] == '\0')
         return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
                    ? CLI_DONE
@@ -426,6 +426,8 @@ static int import_copy_all(void *context)
     if (loss.text[0] != '\0' && import->follow)
         cli_announce(cli, "warning: %s", loss.text);
     import_poll_sources(import);
+    if (import->follow) /* they may have become accessible by the end of the first copy */
+        import_count_hidden_keys(import);
     import->follower = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
         import_read_functions(import);
@@ -434,9 +436,8 @@ static int import_copy_all(void *context)
     else
         import_keep_failure(import, total.failure);
     cli_progress_end(cli);
-    if (import->failure[0] == '\0' && import->match == NULL)
-        import->hidden = import_count_hidden_keys(import);
-    import->strays += import->hidden;
+    if (import->failure[0] == '\0')
+        import->strays += import_count_hidden_keys(import);
     if (import->failure[0] == '\0')
         import_check_link(import); /* it may have been lost meanwhile */
     cli_set(cli, "stale", json_boolean(import->stale));

@@ -49,7 +49,7 @@ struct import {
     bool moving;             /* keys have left the node that listed them */
     unsigned elsewhere;      /* how many keys another node had */
     int64_t strays;          /* keys that a scan has listed, but that their slot's owner lacks */
-    int64_t hidden;          /* keys that SCAN didn't list, see import_count_hidden_keys */
+    bool has_hidden;         /* the source has had keys that SCAN doesn't list */
     bool outdated;           /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
     struct cli_database from;       /* that is being read */
@@ -132,7 +132,7 @@ void import_read_functions(struct import *import);
 bool import_look_at_moves(struct import *import);
 
 /* Counts the keys of the source that SCAN doesn't list, see model/hidden_keys.h. Nodes that can't
- * be asked count as having none. */
+ * be asked count as having none. Sets import->has_hidden if there are any. */
 int64_t import_count_hidden_keys(struct import *import);
 
 /* --- import_read.c --- */

@@ -182,7 +182,8 @@ static void follow_delete_gone(struct follow_source *source, size_t count)
         import_keep_failure(import, import->written->failure);
 }
 
-static void follow_copy_database(struct follow_source *source, uint64_t number, json_t *names)
+static void follow_copy_database(
+    struct follow_source *source, uint64_t number, json_t *names, bool deletes)
 {
     struct import *import = source->follow->import;
     struct error error;
@@ -199,18 +200,19 @@ static void follow_copy_database(struct follow_source *source, uint64_t number, 
             import->keys[count++].name =
                 (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) };
         import_copy_group(import, count);
-        follow_delete_gone(source, count);
+        if (deletes)
+            follow_delete_gone(source, count);
     }
 }
 
-/* Frees the names. */
-static void follow_copy_names(struct follow_source *source, json_t *all)
+/* Frees the names. deletes: the keys that the source no longer has are deleted here. */
+static void follow_copy_names(struct follow_source *source, json_t *all, bool deletes)
 {
     const char *number;
     json_t *names;
     json_object_foreach(all, number, names)
     {
-        follow_copy_database(source, strtoull(number, NULL, 10), names);
+        follow_copy_database(source, strtoull(number, NULL, 10), names, deletes);
     }
     json_decref(all);
 }
@@ -223,7 +225,7 @@ static void follow_copy_source(struct follow_source *source)
     source->changed = json_object();
     source->follow->changed_bytes -= source->changed_bytes;
     source->changed_bytes = 0;
-    follow_copy_names(source, changed);
+    follow_copy_names(source, changed, true);
     if (!follow_has_failed(source->follow))
         changed_keys_acknowledge(source->feed, offset);
 }
@@ -310,11 +312,11 @@ static int64_t follow_count_strays(struct follow_source *source)
 }
 
 /* Copies the strays that have become accessible, and counts the others. The names of hidden keys
- * aren't known, so all keys are copied again if slots have changed owners. */
+ * aren't known, so if there were any, all keys are copied again. */
 static void follow_copy_strays(struct import_follow *follow)
 {
     struct import *import = follow->import;
-    if (import->hidden > 0 && import_look_at_moves(import)) {
+    if (import->has_hidden) {
         import->changed = false;
         import_check_sources(import);
         import_copy_sources(import, import->written);
@@ -328,10 +330,10 @@ static void follow_copy_strays(struct import_follow *follow)
     for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++) {
         json_t *names = follow->sources[i].strays;
         follow->sources[i].strays = json_object();
-        follow_copy_names(&follow->sources[i], names);
+        follow_copy_names(&follow->sources[i], names, false);
         strays += follow_count_strays(&follow->sources[i]);
     }
-    import->strays = strays + (import->match == NULL ? import_count_hidden_keys(import) : 0);
+    import->strays = strays + import_count_hidden_keys(import);
 }
 
 /* --- whether the cluster still has what was copied --- */

@@ -93,5 +93,6 @@ int64_t import_count_hidden_keys(struct import *import)
     int64_t keys = 0;
     for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++)
         keys += import_count_hidden_at(cli_connection(&import->reader, &import->sources[i]));
+    import->has_hidden |= keys > 0;
     return keys;
 }

@@ -465,3 +465,34 @@ Test(console_follow, keys_that_have_become_inaccessible_are_reported, VARIANT_TE
     kill(import, SIGUSR1);
     expect_end(1, "1 key could not be copied");
 }
+
+/* Only the scan has named the key, and this cluster may have its last accessible copy. */
+Test(console_follow, earlier_copies_of_inaccessible_keys_are_kept, VARIANT_TEST)
+{
+    struct cluster *source = start_source_for_strays();
+    start_single_target();
+    node_expect(target->nodes[0], "OK", "SET {a}1 one");
+    strand_keys(source);
+    start_import(source->nodes[0], "--replace");
+    wait_until_following();
+    kill(import, SIGUSR1);
+    expect_end(1, "import again with --follow --replace");
+    node_expect(target->nodes[0], "one", "GET {a}1");
+}
+
+/* Redis 8.6 doesn't list the key until it imports its slot again. */
+Test(console_follow, keys_that_redis_was_hiding_are_copied, LONG_TEST)
+{
+    start_single_target();
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *source = start_source_for_strays();
+    struct node *from = source->nodes[2], *to = source->nodes[0];
+    strand_keys(source);
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 STABLE");
+    start_import(to, "--match '{a}*'");
+    wait_until_following();
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(from));
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(to));
+    finish_import();
+    node_expect(target->nodes[0], "[one, two]", "MGET {a}1 {a}2");
+}
