@@ -239,12 +239,13 @@ static bool play_steadily(struct player *player)
     int count = 0;
     while (count < player->lines && (replies[count] = client_next_reply(player->client)))
         count++;
-    bool complete = count == player->lines;
+    bool complete = count == player->lines, refused = false;
     if (complete)
         note_pushed(player, replies);
     for (int i = 0; i < count; i++) {
         if (row->flags & POPS)
             note_delivered(mix, replies[i]);
+        refused |= replies[i]->type == REDIS_REPLY_ERROR;
         if (player->is_echo[i] && atoi(replies[i]->str) != i)
             mix_fail(mix, scratch_printf("wrong order of replies: %s", row->text));
         freeReplyObject(replies[i]);
@@ -255,7 +256,8 @@ static bool play_steadily(struct player *player)
     scripts = atomic_load(&mix->scripts[player->tag]) - scripts;
     if (!(row->flags & BLOCKS) && scripts > OVERTAKEN_MAX)
         mix_fail(mix, scratch_printf("%d scripts ran before this: %s", scripts, row->text));
-    if (row->flags & SCRIPT && player->length >= LONG_MS)
+    /* Any number of scripts can be refused with BUSY or LOADING while another client waits. */
+    if (row->flags & SCRIPT && player->length >= LONG_MS && !refused)
         atomic_fetch_add(&mix->scripts[player->tag], 1);
     return true;
 }
