@@ -124,17 +124,22 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     return text;
 }
 
-/* The replication backlog counts toward maxmemory, and is assumed to fill up if it is in use. */
-static int64_t capacity_to_evict_in_time(struct model_node node, bool promoted)
+int64_t capacity_unfilled_backlog(const struct model_node *node)
 {
-    struct model_figures *figures = &node.figures;
-    int64_t unfilled =
-        figures->backlog_size - (figures->backlog_used > 0 ? figures->backlog_used : 0);
-    if (node.replica && !promoted && model_node_ignores_maxmemory(&node))
+    const struct model_figures *own = &node->figures;
+    int64_t bytes = own->backlog_size - (own->backlog_used > 0 ? own->backlog_used : 0);
+    return bytes <= 0 ? 0 : bytes < INT64_MAX / 2 ? bytes : INT64_MAX / 2;
+}
+
+/* By how many bytes a node that evicts keys would exceed its maxmemory; otherwise 0. */
+static int64_t capacity_excess(const struct model_node *node, bool fills_backlog, bool promoted)
+{
+    int64_t more = fills_backlog ? capacity_unfilled_backlog(node) : 0;
+    if (node->figures.keys <= 0 ||
+        (node->replica && !promoted && model_node_ignores_maxmemory(node)) ||
+        capacity_find_room(node, more, false) != CAPACITY_EVICTS)
         return 0;
-    if ((node.replica || figures->replicas > 0) && unfilled > 0)
-        figures->memory += unfilled < INT64_MAX / 2 ? unfilled : INT64_MAX / 2;
-    return capacity_to_evict(&node);
+    return finding_counted_memory(node) + more - node->figures.memory_max;
 }
 
 static void capacity_change(struct model_node *node, const char *directive, const char *value)
@@ -161,10 +166,15 @@ int64_t capacity_to_evict_after_change(
 {
     struct model_node changed = *node;
     capacity_change(&changed, directive, value);
-    int64_t bytes = capacity_to_evict_in_time(changed, promoted);
+    const struct model_figures *own = &node->figures;
+    bool fills_backlog = node->replica || own->replicas > 0 || own->backlog_used > 0 ||
+                         changed.figures.backlog_size != own->backlog_size;
+    int64_t excess = capacity_excess(&changed, fills_backlog, promoted);
     bool widens =
         setting_evicts_any_key(&changed.settings) && !setting_evicts_any_key(&node->settings);
-    return widens || bytes > capacity_to_evict_in_time(*node, promoted) ? bytes : 0;
+    if (!widens && excess <= capacity_excess(node, fills_backlog, promoted))
+        return 0;
+    return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
 }
 
 /* --- databases --- */

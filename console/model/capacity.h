@@ -26,6 +26,8 @@ enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
 /* How many bytes of the keys that it has now the node would evict as a primary, however few. */
 int64_t capacity_to_evict(const struct model_node *node);
+/* The bytes by which the replication backlog can still grow. They count toward maxmemory. */
+int64_t capacity_unfilled_backlog(const struct model_node *node);
 /* How many bytes of its keys the node would evict with this value of a directive; 0 if that is no
  * more than without the change. promoted: once it is a primary, instead of in its present role. */
 int64_t capacity_to_evict_after_change(

@@ -408,17 +408,21 @@ static struct finding_text config_change_describe_evictions(
     return text;
 }
 
-/* A replica may still have the last copy only because it can't log in to its primary. */
+/* A replica may still have the last copy only because its primary doesn't let it in. */
 static struct finding_text config_change_describe_sync(
     const struct model *model, const char *directive, const json_t *to)
 {
     struct finding_text text = { "" };
     bool is_login = secret_words_is_directive(directive) || strcmp(directive, "masteruser") == 0 ||
                     strcmp(directive, "primaryuser") == 0;
-    for (int i = 0; is_login && i < (int)model->node_count; i++) {
+    for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (recovery_risks_sync(model, i) && (json_object_get(to, node->id.text) != NULL ||
-                                                 json_object_get(to, node->primary.text) != NULL))
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool admits = strcmp(directive, "maxclients") == 0 && primary != MODEL_NOBODY &&
+                      recovery_is_shielded_by_maxclients(model, primary);
+        if ((admits || is_login) && recovery_risks_sync(model, i) &&
+            (json_object_get(to, node->id.text) != NULL ||
+                json_object_get(to, node->primary.text) != NULL))
             text_print(text.text, sizeof text.text,
                 "%s may then synchronize, which deletes any writes that its primary lacks; see "
                 "slotctl check",

@@ -1,5 +1,6 @@
 /* Repairs that change a directive. Where nodes had the same value before, they have the same value
  * afterwards, if all of them can. */
+#include "console/model/capacity.h"
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -300,15 +301,30 @@ static int64_t plan_repair_safety(
     }
 }
 
+static int64_t plan_repair_count_synced(const struct model *model, const struct model_node *primary)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        count += node->replica && node_id_equal(&node->primary, &primary->id) &&
+                 finding_has_figures(node) && node->figures.link_up;
+    }
+    return count;
+}
+
 /* Whether the node would refuse commands with this value. */
 static bool plan_repair_stops_clients(const struct model *model, const struct model_node *node,
     enum setting setting, const char *value)
 {
     switch (setting) {
     case SETTING_MIN_REPLICAS:
-        return node->slot_count > 0 && node->figures.replicas < atoll(value);
+        return node->slot_count > 0 && plan_repair_count_synced(model, node) < atoll(value);
     case SETTING_MAXMEMORY_POLICY:
-        return node->figures.evicted > 0 && strncmp(value, "allkeys-", 8) != 0;
+        return strncmp(value, "allkeys-", 8) != 0 &&
+               capacity_find_room(node, node->figures.memory_max / 100 * MEMORY_LEFT_PERCENT,
+                   false) != CAPACITY_HAS_ROOM;
+    case SETTING_ENDPOINT_TYPE:
+        return strcmp(value, "hostname") == 0 && node->view.hostname[0] == '\0';
     case SETTING_FULL_COVERAGE:
         return strcmp(value, "yes") == 0 && model->served < SLOT_COUNT;
     case SETTING_READS_WHEN_DOWN:
@@ -335,8 +351,10 @@ bool plan_repair_setting(const struct repair *repair)
         const char *own = plan_repair_value(repair, i);
         if (own == NULL || strcmp(own, value) == 0)
             continue;
-        if (limit > 0 &&
-            finding_counted_memory(model->nodes[i]) > limit / 100 * (100 - MEMORY_LEFT_PERCENT))
+        int64_t backlog =
+            model->nodes[i]->figures.replicas > 0 ? capacity_unfilled_backlog(model->nodes[i]) : 0;
+        if (limit > 0 && finding_counted_memory(model->nodes[i]) + backlog >
+                             limit / 100 * (100 - MEMORY_LEFT_PERCENT))
             return error_set(repair->error,
                 "most nodes have %s, but %s needs more. Choose a value for all nodes: slotctl "
                 "config set maxmemory VALUE",

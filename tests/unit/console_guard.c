@@ -727,8 +727,11 @@ Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
     struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7005)]->figures;
     figures->backlog_size = 64 << 20;
     expect_change_warning(7005, "maxmemory", "50mb", "would evict");
+    figures->memory_max = 40 << 20;
+    figures->dataset = 5000000;
+    expect_change_warning(7005, "maxmemory", "4mb", "would evict");
+    expect_change_warning(7005, "maxmemory", "50mb", NULL);
     figures->backlog_size = 1 << 20;
-    figures->memory_max = 50 << 20;
     expect_change_warning(7005, "repl-backlog-size", "64mb", "would evict");
 
     outage_lose_primary(&model, outage_servers[1], &outage_disks[2], &outage_copies[1], 1, true);

@@ -1012,9 +1012,8 @@ Test(console_repairs, the_most_common_value_is_not_set_if_it_is_less_safe)
     for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
         for (int most_are_safer = 0; most_are_safer <= 1; most_are_safer++) {
             for (size_t i = 0; i < model->node_count; i++) {
-                bool safer = (i != 1) == most_are_safer;
+                bool safer = (i != 4) == most_are_safer;
                 model->nodes[i]->settings = (struct model_settings){ 0 };
-                model->nodes[i]->figures.replicas = 1;
                 setting_keep(&model->nodes[i]->settings, bytes_of(rows[r].name),
                     bytes_of(safer ? rows[r].safer : rows[r].weaker));
             }
@@ -1033,9 +1032,10 @@ Test(console_repairs, a_common_value_is_not_set_if_clients_would_be_refused)
     fake_cluster_create(model, "0-5460", "10923-16383");
     for (int port = 7001; port <= 7005; port++)
         setting_keep(&model->nodes[fake_cluster_find(model, port)]->settings,
-            BYTES("min-replicas-to-write"), port == 7002 ? BYTES("0") : BYTES("1"));
+            BYTES("min-replicas-to-write"), port == 7001 ? BYTES("0") : BYTES("1"));
     for (int replicas = 0; replicas <= 1; replicas++) {
-        model->nodes[fake_cluster_find(model, 7002)]->figures.replicas = replicas;
+        model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
+        model->nodes[fake_cluster_find(model, 7005)]->figures.link_up = replicas == 1;
         fake_cluster_update(model);
         const struct finding *differ = fake_cluster_finding(model, "settings-differ");
         cr_expect_eq(plan_repair_is_possible(model, differ, NULL, &error), replicas == 1);
