@@ -54,7 +54,7 @@ struct backup_shard {
     struct full_sync *sync;
     int fd;
     bool is_copied;  /* the file is complete */
-    bool is_foreign; /* it was written by a node of another shard */
+    bool is_foreign; /* it was written by a server outside the shard */
     int64_t bytes, synced;
     int64_t keys, expiring, strays; /* strays: of slots that aren't the shard's */
     int unknown_type;               /* of values that can't be read back; 0: there are none */
@@ -451,8 +451,8 @@ static bool backup_read_back(struct backup_shard *shard)
             (int64_t)cli_rdb_position(&file), shard->bytes);
     }
     ok = ok && !backup->interrupt.happened && cli_rdb_digest(&file, shard->digest, &backup->error);
-    shard->is_foreign = file.replid[0] != '\0' ? strstr(shard->moment, file.replid) == NULL
-                                               : shard->strays > 0 && shard->strays == shard->keys;
+    /* The file for a replica always has a replication ID; that of a SAVE may have none. */
+    shard->is_foreign = file.replid[0] == '\0' || strstr(shard->moment, file.replid) == NULL;
     cli_rdb_close(&file);
     return ok;
 }
