@@ -527,7 +527,7 @@ static bool cli_keys_find_failovers(
                  now != before)
             added = now;
     }
-    if (added != MODEL_NOBODY)
+    if (added != MODEL_NOBODY && !keys->is_sole_writer) /* import --follow copies them again */
         cli_print(keys->cli,
             "warning: %s became a primary while keys were being written, so slotctl can't tell "
             "whether any of them were lost. If it was restarted or promoted in a failover, run "

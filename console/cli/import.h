@@ -34,7 +34,8 @@ struct import {
     struct cli *cli;
     struct client *client; /* of the source */
     struct address sources[IMPORT_SOURCES_MAX];
-    size_t owner_count;                     /* the first sources, which have slots */
+    size_t owner_count;   /* the first sources, which have slots */
+    size_t serving_count; /* with those that receive keys from the node that was asked */
     struct node_id ids[IMPORT_SOURCES_MAX]; /* of all sources, if the source is a cluster */
     size_t source_count;
     struct node_id named;    /* the node that the user has named, or its primary */

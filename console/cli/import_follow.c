@@ -61,11 +61,12 @@ struct import_follow {
     size_t source_count;
     struct follow_target *targets; /* owned */
     size_t target_count, target_capacity;
-    int64_t checked;         /* client_now() when they were last asked */
-    struct slot_set deleted; /* slots in which keys were deleted */
-    size_t changed_bytes;    /* of all sources */
-    size_t stray_bytes;      /* the same */
-    json_t *libraries;       /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
+    int64_t checked;           /* client_now() when they were last asked */
+    struct slot_set unwatched; /* slots that one of them had when it was first seen */
+    struct slot_set deleted;   /* slots in which keys were deleted */
+    size_t changed_bytes;      /* of all sources */
+    size_t stray_bytes;        /* the same */
+    json_t *libraries; /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
     struct event *signal;        /* owned */
@@ -139,7 +140,7 @@ static void follow_check_view(struct import_follow *follow, const struct address
     struct import *import = follow->import;
     import_open_source(import, viewer, 0);
     import_find_primaries(import);
-    for (size_t i = 0; i < import->owner_count; i++) {
+    for (size_t i = 0; i < import->serving_count; i++) {
         bool followed = false;
         for (size_t j = 0; j < follow->source_count; j++)
             followed |= address_equal(&follow->sources[j].address, &import->sources[i]);
@@ -149,10 +150,11 @@ static void follow_check_view(struct import_follow *follow, const struct address
 }
 
 /* A primary that is cut off from its cluster doesn't know that it has been replaced. So all are
- * asked before the end. */
+ * asked before the end, and after an ASK redirect: only the ends of a move know of it. */
 static void follow_check_primaries(struct import_follow *follow)
 {
-    size_t count = follow->finishing ? follow->source_count : 1;
+    size_t count = follow->finishing || follow->import->moving ? follow->source_count : 1;
+    follow->import->moving = false;
     for (size_t i = 0; i < count && !follow_has_failed(follow); i++)
         follow_check_view(follow, &follow->sources[i].address);
 }
@@ -260,6 +262,21 @@ static void follow_copy_changes(struct import_follow *follow)
         import_keep_failure(import, import->written->failure);
 }
 
+/* Scans the source again between two rounds. slots NULL: all. */
+static void follow_copy_again(struct import_follow *follow, const struct slot_set *slots)
+{
+    struct import *import = follow->import;
+    import->changed = false;
+    import->written->only = slots;
+    import_check_sources(import);
+    import_copy_sources(import, import->written);
+    import->written->only = NULL;
+    import->changed = true;
+    if (import->outdated)
+        import_keep_failure(
+            import, "slots are being moved on the source: some keys may be missing");
+}
+
 /* --- strays --- */
 
 void import_follow_note_stray(struct import_follow *follow, struct bytes name)
@@ -316,15 +333,8 @@ static int64_t follow_count_strays(struct follow_source *source)
 static void follow_copy_strays(struct import_follow *follow)
 {
     struct import *import = follow->import;
-    if (import->has_hidden) {
-        import->changed = false;
-        import_check_sources(import);
-        import_copy_sources(import, import->written);
-        import->changed = true;
-        if (import->outdated)
-            import_keep_failure(
-                import, "slots are being moved on the source: some keys may be missing");
-    }
+    if (import->has_hidden)
+        follow_copy_again(follow, NULL);
     int64_t strays = 0;
     follow->stray_bytes = 0;
     for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++) {
@@ -356,6 +366,9 @@ static const char *follow_find_loss(struct import_follow *follow, const struct m
         struct follow_target *target = &follow->targets[follow->target_count++];
         *target = (struct follow_target){ .id = node->id, .evicted = node->figures.evicted };
         memcpy(target->run_id, node->run_id, sizeof target->run_id);
+        slot_set_add_all(&follow->unwatched, &node->slots);
+        for (size_t i = 0; i < node->view.move_count; i++)
+            slot_set_add(&follow->unwatched, node->view.moves[i].slot);
     }
     return NULL;
 }
@@ -378,6 +391,15 @@ static void follow_check_cluster(struct import_follow *follow)
         error_set(&error, "%.100s in this cluster %s", where, loss);
         import_keep_failure(import, error.text);
     }
+}
+
+/* A new primary may have been restarted without its keys before it was first seen. */
+static void follow_watch_cluster(struct import_follow *follow)
+{
+    follow_check_cluster(follow);
+    if (!follow_has_failed(follow) && !slot_set_is_empty(&follow->unwatched))
+        follow_copy_again(follow, &follow->unwatched);
+    follow->unwatched = (struct slot_set){ 0 };
 }
 
 /* A replica has taken over in this cluster, and may lack writes. Keys can be copied again, but the
@@ -453,11 +475,12 @@ static void follow_copy_until_finished(struct import_follow *follow)
         bool is_last = quiet != 0 && begun - quiet >= QUIET_MS;
         follow_copy_changes(follow);
         if (is_last && follow->written.count == 0 && !follow_has_failed(follow)) {
+            follow_watch_cluster(follow);
             follow_copy_strays(follow);
             follow_copy_changes(follow); /* that may have taken long */
         }
         if (!follow_has_failed(follow) && begun - follow->checked >= CHECK_EVERY_MS)
-            follow_check_cluster(follow);
+            follow_watch_cluster(follow);
         if (follow_has_failed(follow) || (is_last && follow->written.count == 0))
             return;
         follow_show(follow, client_now() - (complete != 0 ? complete : begun));
@@ -525,6 +548,7 @@ struct import_follow *import_follow_start(struct import *import)
         evsignal_new(client_base(import->cli->client), SIGUSR1, follow_on_signal, follow);
     event_add(follow->signal, NULL);
     follow_check_cluster(follow);
+    follow->unwatched = (struct slot_set){ 0 }; /* nothing has been copied yet */
     follow->sources = memory_alloc_zeroed(import->source_count, sizeof *follow->sources);
     while (follow->source_count < import->source_count && !follow_has_failed(follow)) {
         struct follow_source *source = &follow->sources[follow->source_count];

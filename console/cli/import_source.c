@@ -54,14 +54,24 @@ static redisReply *import_ask_optional(struct import *import, const struct bytes
     return NULL;
 }
 
-/* A primary without slots has keys while its first slots are being moved to it. */
-static void import_add_slotless(struct import *import, const struct model_view *view)
+static bool import_is_target(const struct model_view *view, const struct node_id *id)
+{
+    for (size_t i = 0; i < view->move_count; i++)
+        if (!view->moves[i].importing && node_id_equal(&view->moves[i].peer, id))
+            return true;
+    return false;
+}
+
+/* A primary without slots has keys while its first slots are being moved to it. targets: adds those
+ * to which the viewer is moving keys, or else the others. */
+static void import_add_slotless(struct import *import, const struct model_view *view, bool targets)
 {
     enum { ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS | NODE_HANDSHAKE };
     for (size_t i = 0; i < view->line_count && import->source_count < IMPORT_SOURCES_MAX; i++) {
         const struct model_view_node *node = view->lines[i].node;
         if (node->range_count == 0 && node->address.ip[0] != '\0' &&
-            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY) {
+            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY &&
+            import_is_target(view, &node->id) == targets) {
             import->ids[import->source_count] = node->id;
             import->sources[import->source_count++] = node->address;
         }
@@ -300,7 +310,10 @@ void import_find_primaries(struct import *import)
     }
     import->source_count = import->owner_count = count > 0 ? count : 1;
     if (count > 0)
-        import_add_slotless(import, &view);
+        import_add_slotless(import, &view, true);
+    import->serving_count = import->source_count;
+    if (count > 0)
+        import_add_slotless(import, &view, false);
     model_view_free(&view);
 }
 

@@ -496,3 +496,38 @@ Test(console_follow, keys_that_redis_was_hiding_are_copied, LONG_TEST)
     finish_import();
     node_expect(target->nodes[0], "[one, two]", "MGET {a}1 {a}2");
 }
+
+/* No stream reports what clients write there after an ASK redirect. */
+Test(console_follow, fails_when_a_new_node_of_the_source_receives_keys, VARIANT_TEST)
+{
+    struct cluster *source = start_source_for_strays();
+    struct node *added = cluster_add_node(source, NULL);
+    start_import(source->nodes[0], "");
+    wait_until_following();
+    cr_assert_eq(slotctl("-p %d --yes add %s", cluster_first_port(source), node_address(added)), 0,
+        "%s", slotctl_output);
+    node_expect(added, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(source->nodes[2]));
+    node_expect(source->nodes[2], "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(added));
+    kill(import, SIGUSR1);
+    expect_end(1, "the source has a new primary");
+}
+
+/* The flush stands for a restart before the import has seen the node. */
+Test(console_follow, the_slots_of_a_new_primary_are_copied_again, VARIANT_TEST)
+{
+    struct node *source = node_start_owner("%s", quick_sync);
+    node_expect(source, "OK", "SET {a}1 one");
+    start_import(source, "");
+    wait_until_following();
+    kill(import, SIGSTOP);
+    struct node *added = cluster_add_node(target, NULL);
+    setenv("XDG_STATE_HOME", scratch_path("other"), 1); /* the import may hold a lock */
+    const char *at = scratch_printf("-p %d --yes", cluster_first_port(target));
+    cr_assert_eq(slotctl("%s add %s", at, node_address(added)), 0, "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("%s reshard --to %d --range 15495", at, node_port(added)), 0, "%s", slotctl_output);
+    node_expect(added, "OK", "FLUSHALL");
+    kill(import, SIGCONT);
+    finish_import();
+    node_expect(added, "one", "GET {a}1");
+}
