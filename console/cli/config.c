@@ -253,9 +253,8 @@ static void config_announce(
     config_write_values(&out, nodes, request->directive, from);
     buffer_append_text(&out, "new: ");
     config_write_values(&out, nodes, request->directive, to);
-    if (strcmp(request->directive, "appendonly") == 0)
-        buffer_append_text(&out,
-            "note: when this is turned on, Redis and Valkey delete an older append-only file\n");
+    if (config_change_note(request->directive) != NULL)
+        buffer_printf(&out, "note: %s\n", config_change_note(request->directive));
     if (request->undo && request->rewrite)
         buffer_append_text(&out, "the nodes' configuration files are rewritten, too\n");
     out.len--; /* the last newline */

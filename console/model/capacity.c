@@ -157,8 +157,26 @@ static void capacity_change(struct model_node *node, const char *directive, cons
         return;
     if (strcmp(name, "maxmemory") == 0)
         figures->memory_max = size;
-    if (strcmp(name, "repl-backlog-size") == 0)
+    if (strcmp(name, "repl-backlog-size") == 0) {
+        /* What is kept beyond the old size for a lagging replica doesn't count yet. */
+        if (figures->backlog_used > figures->backlog_size)
+            figures->backlog_used = figures->backlog_size;
         figures->backlog_size = size;
+    }
+}
+
+/* For a node whose memory use isn't known. */
+static bool capacity_may_evict_more(const struct model_node *node, const struct model_node *changed)
+{
+    const char *policy = changed->settings.values[SETTING_MAXMEMORY_POLICY];
+    int64_t before = setting_number(&node->settings, SETTING_MAXMEMORY, 0),
+            limit = changed->figures.memory_max != node->figures.memory_max
+                        ? changed->figures.memory_max
+                        : before;
+    return limit > 0 && strcmp(policy, "noeviction") != 0 &&
+           (before == 0 || limit < before ||
+               changed->figures.backlog_size > node->figures.backlog_size ||
+               strcmp(policy, node->settings.values[SETTING_MAXMEMORY_POLICY]) != 0);
 }
 
 int64_t capacity_to_evict_after_change(
@@ -167,6 +185,8 @@ int64_t capacity_to_evict_after_change(
     struct model_node changed = *node;
     capacity_change(&changed, directive, value);
     const struct model_figures *own = &node->figures;
+    if (!finding_has_figures(node) || own->loading)
+        return capacity_may_evict_more(node, &changed) ? CAPACITY_UNKNOWN : 0;
     bool fills_backlog = node->replica || own->replicas > 0 || own->backlog_used > 0 ||
                          changed.figures.backlog_size != own->backlog_size;
     int64_t excess = capacity_excess(&changed, fills_backlog, promoted);

@@ -29,7 +29,9 @@ int64_t capacity_to_evict(const struct model_node *node);
 /* The bytes by which the replication backlog can still grow. They count toward maxmemory. */
 int64_t capacity_unfilled_backlog(const struct model_node *node);
 /* How many bytes of its keys the node would evict with this value of a directive; 0 if that is no
- * more than without the change. promoted: once it is a primary, instead of in its present role. */
+ * more than without the change. promoted: once it is a primary, instead of in its present role.
+ * CAPACITY_UNKNOWN: it may evict keys, but is loading its data or doesn't answer INFO. */
+enum { CAPACITY_UNKNOWN = -1 };
 int64_t capacity_to_evict_after_change(
     const struct model_node *node, const char *directive, const char *value, bool promoted);
 /* The advice to prevent evictions and early expiry (clocks.h) after a promotion; empty if the node

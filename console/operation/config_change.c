@@ -395,6 +395,13 @@ static struct finding_text config_change_describe_evictions(
         const char *value = json_string_value(json_object_get(to, node->id.text));
         int64_t own =
             value != NULL ? capacity_to_evict_after_change(node, directive, value, promoted) : 0;
+        if (own == CAPACITY_UNKNOWN) {
+            text_print(text.text, sizeof text.text, "%s may evict keys: %s",
+                finding_node_name(model, i).text,
+                node->figures.loading ? "it is still loading its data"
+                                      : "its memory use isn't known");
+            return text;
+        }
         if (own > 0 && count++ == 0)
             first = i;
         bytes += own;
@@ -524,6 +531,13 @@ void config_change_free(struct config_change *change)
 }
 
 /* --- Directives --- */
+
+const char *config_change_note(const char *directive)
+{
+    return strcmp(directive, "appendonly") == 0
+               ? "when this is turned on, Redis and Valkey delete an older append-only file"
+               : NULL;
+}
 
 bool config_change_is_own(const char *directive)
 {

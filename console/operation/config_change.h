@@ -70,6 +70,8 @@ json_t *config_change_last_of(
  * It is kept if a configuration file may have the new value, or if the records can't be written. */
 void config_change_forget_unfinished(const char *directive, const json_t *values);
 
+/* What a user should know before changing the directive, in lower case; NULL: nothing. */
+const char *config_change_note(const char *directive);
 /* Whether nodes have different values on purpose: their addresses, ports and files. */
 bool config_change_is_own(const char *directive);
 

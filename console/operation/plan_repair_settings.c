@@ -235,7 +235,8 @@ bool plan_repair_backlog(const struct repair *repair)
         if (other->contact != MODEL_ANSWERED || !other->member ||
             other->figures.backlog_size != size)
             continue;
-        if (most > 0 && finding_counted_memory(other) + wanted - size > most)
+        if (most > 0 &&
+            finding_counted_memory(other) + capacity_unfilled_backlog(other) + wanted - size > most)
             return error_set(repair->error,
                 "repl-backlog-size should be %lldmb, but the backlog counts toward maxmemory, so "
                 "%s would evict keys or refuse writes. Raise its maxmemory first",
@@ -320,7 +321,8 @@ static bool plan_repair_stops_clients(const struct model *model, const struct mo
     case SETTING_MIN_REPLICAS:
         return node->slot_count > 0 && plan_repair_count_synced(model, node) < atoll(value);
     case SETTING_MAXMEMORY_POLICY:
-        return strncmp(value, "allkeys-", 8) != 0 &&
+        return plan_repair_safety(node, setting, value) >
+                   plan_repair_safety(node, setting, node->settings.values[setting]) &&
                capacity_find_room(node, node->figures.memory_max / 100 * MEMORY_LEFT_PERCENT,
                    false) != CAPACITY_HAS_ROOM;
     case SETTING_ENDPOINT_TYPE:

@@ -194,6 +194,8 @@ static void view_config_warn(
     struct finding_text loss = config_change_describe_loss(tui->model, directive, to);
     if (loss.text[0] != '\0')
         choice_dialog_set_warning(dialog, "%s.", loss.text);
+    if (config_change_note(directive) != NULL)
+        choice_dialog_add_text(dialog, "Note: %s.", config_change_note(directive));
 }
 
 static void view_config_ask(struct tui *tui, void *context, const char *text)

@@ -733,6 +733,13 @@ Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
     expect_change_warning(7005, "maxmemory", "50mb", NULL);
     figures->backlog_size = 1 << 20;
     expect_change_warning(7005, "repl-backlog-size", "64mb", "would evict");
+    figures->backlog_used = 60 << 20; /* for a lagging replica */
+    expect_change_warning(7005, "repl-backlog-size", "64mb", "would evict");
+    figures->loading = true;
+    setting_keep(settings, BYTES("maxmemory"), BYTES("41943040"));
+    expect_change_warning(7005, "maxmemory", "30mb", "still loading");
+    expect_change_warning(7005, "maxmemory", "50mb", NULL);
+    expect_change_warning(7005, "timeout", "30", NULL);
 
     outage_lose_primary(&model, outage_servers[1], &outage_disks[2], &outage_copies[1], 1, true);
     expect_change_warning(7005, "cluster-replica-validity-factor", "0", "7005 may then be elected");

@@ -988,7 +988,7 @@ Test(console_repairs, plan_limits_by_what_grows)
     fake_cluster_update(model);
     cr_expect_str_eq(planned_value("full-syncs-repeat", "repl-backlog-size"), "58mb");
     struct error error;
-    node->figures.memory_max = 50 << 20;
+    node->figures.memory_max = (58 << 20) - 1; /* the old backlog is still empty */
     cr_expect_not(plan_repair_is_possible(
         model, fake_cluster_finding(model, "full-syncs-repeat"), NULL, &error));
     node->figures.memory_max = 0;
