@@ -442,8 +442,9 @@ bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *no
 /* Who had the slots when their keys were written. */
 struct cli_keys_owners {
     struct node_id ids[SLOT_COUNT];
-    json_t *primaries; /* owned; see cli_keys_list_primaries */
-    json_t *histories; /* owned; master_replid2 by node ID. A promotion changes it. */
+    uint64_t epochs[SLOT_COUNT]; /* of these nodes */
+    json_t *primaries;           /* owned; see cli_keys_list_primaries */
+    json_t *histories;           /* owned; master_replid2 by node ID. A promotion changes it. */
 };
 
 static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_owners *owners)
@@ -461,6 +462,7 @@ static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_ow
         int owner = model->slots[slot].owner;
         owners->ids[slot] =
             owner != MODEL_NOBODY ? model->nodes[owner]->id : (struct node_id){ "" };
+        owners->epochs[slot] = owner != MODEL_NOBODY ? model->nodes[owner]->config_epoch : 0;
     }
 }
 
@@ -502,6 +504,28 @@ static bool cli_keys_was_promoted(
            strcmp(history, node->figures.replid2) != 0;
 }
 
+/* Whether a primary that was noted has since failed, restarted or left. */
+static bool cli_keys_has_lost_primary(const struct model *model, const json_t *primaries)
+{
+    size_t intact = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        intact += json_object_get(primaries, node->id.text) != NULL && !model_node_is_lost(node) &&
+                  !cli_keys_has_restarted(primaries, node);
+    }
+    return intact < json_object_size(primaries);
+}
+
+/* A primary that wasn't noted, or MODEL_NOBODY. */
+static int cli_keys_find_added(const struct model *model, const json_t *primaries)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->member && !model->nodes[i]->replica &&
+            json_object_get(primaries, model->nodes[i]->id.text) == NULL)
+            return i;
+    return MODEL_NOBODY;
+}
+
 /* Finds the slots whose keys may have been lost since the owners were noted. False: there are none,
  * or keys->failure is set. */
 static bool cli_keys_find_failovers(
@@ -515,18 +539,22 @@ static bool cli_keys_find_failovers(
     }
     if (!cli_keys_check_primaries(keys, model, owners->primaries))
         return false;
-    int added = MODEL_NOBODY;
+    bool has_lost_primary = cli_keys_has_lost_primary(model, owners->primaries), has_moves = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
         if (now == MODEL_NOBODY)
             continue;
+        /* A slot that has left and returned shows only in its owner's epoch. */
+        bool may_have_moved =
+            now != before || model->nodes[now]->config_epoch != owners->epochs[slot];
         if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
-            cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]))
+            cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
+            (may_have_moved && has_lost_primary))
             slot_set_add(slots, slot);
-        else if (json_object_get(owners->primaries, model->nodes[now]->id.text) == NULL &&
-                 now != before)
-            added = now;
+        else
+            has_moves |= may_have_moved;
     }
+    int added = has_moves ? cli_keys_find_added(model, owners->primaries) : MODEL_NOBODY;
     if (added != MODEL_NOBODY && !keys->is_sole_writer) /* import --follow copies them again */
         cli_print(keys->cli,
             "warning: %s became a primary while keys were being written, so slotctl can't tell "

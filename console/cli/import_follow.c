@@ -53,6 +53,7 @@ struct follow_target {
     struct node_id id;
     char run_id[sizeof((struct model_node *)0)->run_id];
     int64_t evicted; /* keys */
+    uint64_t epoch;  /* at the last check */
 };
 
 struct import_follow {
@@ -61,8 +62,9 @@ struct import_follow {
     size_t source_count;
     struct follow_target *targets; /* owned */
     size_t target_count, target_capacity;
+    size_t node_count;         /* of the cluster, at the last check */
     int64_t checked;           /* client_now() when they were last asked */
-    struct slot_set unwatched; /* slots that one of them had when it was first seen */
+    struct slot_set unwatched; /* slots that one of them may have had before it was seen */
     struct slot_set deleted;   /* slots in which keys were deleted */
     size_t changed_bytes;      /* of all sources */
     size_t stray_bytes;        /* the same */
@@ -348,29 +350,58 @@ static void follow_copy_strays(struct import_follow *follow)
 
 /* --- whether the cluster still has what was copied --- */
 
-/* Returns how the node may have lost keys, or NULL. */
+static struct follow_target *follow_find_target(
+    struct import_follow *follow, const struct model_node *node)
+{
+    for (size_t i = 0; i < follow->target_count; i++)
+        if (node_id_equal(&follow->targets[i].id, &node->id))
+            return &follow->targets[i];
+    return NULL;
+}
+
+/* Returns how the node may have lost keys or deletions, or NULL. */
 static const char *follow_find_loss(struct import_follow *follow, const struct model_node *node)
 {
-    for (size_t i = 0; i < follow->target_count; i++) {
-        const struct follow_target *target = &follow->targets[i];
-        if (!node_id_equal(&target->id, &node->id))
-            continue;
-        if (strcmp(target->run_id, node->run_id) != 0)
-            return "was restarted, and may have lost keys";
-        return node->figures.evicted > target->evicted
-                   ? "has evicted keys, because its maxmemory is too low"
+    const struct follow_target *target = follow_find_target(follow, node);
+    if (target == NULL) /* a node is empty when it joins */
+        return node->figures.loaded_keys > 0 && slot_set_overlaps(&node->slots, &follow->deleted)
+                   ? "has taken over or was restarted, and may still have keys that were deleted"
                    : NULL;
+    if (strcmp(target->run_id, node->run_id) != 0)
+        return "was restarted, and may have lost keys";
+    return node->figures.evicted > target->evicted
+               ? "has evicted keys, because its maxmemory is too low"
+               : NULL;
+}
+
+/* Adds the new primaries to the targets. Slots that have passed through a new node, which may be a
+ * replica by now, or through one that has failed, are on a node with a new epoch, or still open. */
+static void follow_note_primaries(struct import_follow *follow, const struct model *model)
+{
+    struct slot_set moved = { 0 };
+    size_t known = follow->target_count, running = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct follow_target *target = follow_find_target(follow, node);
+        running += target != NULL && !model_node_is_lost(node);
+        if (node->replica || node->run_id[0] == '\0')
+            continue;
+        if (target == NULL || target->epoch != node->config_epoch)
+            slot_set_add_all(&moved, &node->slots);
+        for (size_t m = 0; m < node->view.move_count; m++)
+            slot_set_add(&moved, node->view.moves[m].slot);
+        if (target == NULL) {
+            MEMORY_RESERVE(follow->targets, follow->target_capacity, follow->target_count + 1);
+            target = &follow->targets[follow->target_count++];
+            *target = (struct follow_target){ .id = node->id, .evicted = node->figures.evicted };
+            memcpy(target->run_id, node->run_id, sizeof target->run_id);
+        }
+        target->epoch = node->config_epoch;
     }
-    if (!node->replica && node->run_id[0] != '\0') {
-        MEMORY_RESERVE(follow->targets, follow->target_capacity, follow->target_count + 1);
-        struct follow_target *target = &follow->targets[follow->target_count++];
-        *target = (struct follow_target){ .id = node->id, .evicted = node->figures.evicted };
-        memcpy(target->run_id, node->run_id, sizeof target->run_id);
-        slot_set_add_all(&follow->unwatched, &node->slots);
-        for (size_t i = 0; i < node->view.move_count; i++)
-            slot_set_add(&follow->unwatched, node->view.moves[i].slot);
-    }
-    return NULL;
+    bool has_new = follow->target_count > known || model->node_count > follow->node_count;
+    if (known > 0 && (has_new || running < known))
+        slot_set_add_all(&follow->unwatched, &moved);
+    follow->node_count = model->node_count;
 }
 
 static void follow_check_cluster(struct import_follow *follow)
@@ -391,6 +422,8 @@ static void follow_check_cluster(struct import_follow *follow)
         error_set(&error, "%.100s in this cluster %s", where, loss);
         import_keep_failure(import, error.text);
     }
+    if (model != NULL)
+        follow_note_primaries(follow, model);
 }
 
 /* A new primary may have been restarted without its keys before it was first seen. */
@@ -548,7 +581,6 @@ struct import_follow *import_follow_start(struct import *import)
         evsignal_new(client_base(import->cli->client), SIGUSR1, follow_on_signal, follow);
     event_add(follow->signal, NULL);
     follow_check_cluster(follow);
-    follow->unwatched = (struct slot_set){ 0 }; /* nothing has been copied yet */
     follow->sources = memory_alloc_zeroed(import->source_count, sizeof *follow->sources);
     while (follow->source_count < import->source_count && !follow_has_failed(follow)) {
         struct follow_source *source = &follow->sources[follow->source_count];

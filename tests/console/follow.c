@@ -531,3 +531,27 @@ Test(console_follow, the_slots_of_a_new_primary_are_copied_again, VARIANT_TEST)
     finish_import();
     node_expect(added, "one", "GET {a}1");
 }
+
+/* The slot's first and last owner are the same. */
+Test(console_follow, a_slot_that_returns_from_a_failed_node_is_copied_again, LONG_TEST)
+{
+    struct node *source = node_start_owner("%s", quick_sync);
+    node_expect(source, "OK", "SET {b}1 one"); /* slot 3300 */
+    start_import(source, "");
+    wait_until_following();
+    setenv("XDG_STATE_HOME", scratch_path("other"), 1);
+    const char *at = scratch_printf("-p %d --yes", cluster_first_port(target));
+    struct node *first = target->nodes[0], *failed = target->nodes[1];
+    cr_assert_eq(
+        slotctl("%s reshard --to %d --range 3300", at, node_port(failed)), 0, "%s", slotctl_output);
+    const char *id = scratch_printf("%s", node_id(failed));
+    node_kill(failed);
+    wait_until(30000, strstr(node_text(first, "CLUSTER NODES"), ",fail ") != NULL);
+    for (int i = 0; i < 3; i += 2)
+        node_expect(target->nodes[i], "OK", "CLUSTER FORGET %s", id);
+    node_expect(first, "OK", "CLUSTER ADDSLOTSRANGE 3300 3300 5461 10921");
+    node_expect(first, "*", "CLUSTER BUMPEPOCH");
+    cr_assert_eq(slotctl("%s wait ok", at), 0, "%s", slotctl_output);
+    finish_import();
+    node_expect(first, "one", "GET {b}1");
+}
