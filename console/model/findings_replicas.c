@@ -480,6 +480,7 @@ static void findings_find_resyncs(
             "%s keeps resynchronizing its replicas: %lld full syncs in %s",
             finding_node_name(model, i).text, (long long)more, finding_window(&window, node));
         finding_set_repair(finding, model, REPAIR_BACKLOG, MODEL_NOBODY);
+        recovery_backup_advise_first(finding, model, MODEL_NOBODY);
     }
 }
 

@@ -415,19 +415,29 @@ static struct finding_text config_change_describe_evictions(
     return text;
 }
 
-/* A replica may still have the last copy only because its primary doesn't let it in. */
+/* Whether a wrong value can make the connection or the full sync of a replica fail. */
+static bool config_change_affects_sync(const char *directive)
+{
+    static const char *const prefixes[] = { "bind", "client-output-buffer-limit", "dbfilename",
+        "dir", "dual-channel-", "masteruser", "primaryuser", "protected-mode", "rdb", "repl-",
+        "tls-" };
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(directive, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    return secret_words_is_directive(directive);
+}
+
+/* A replica may still have the last copy only because it can't synchronize. */
 static struct finding_text config_change_describe_sync(
     const struct model *model, const char *directive, const json_t *to)
 {
     struct finding_text text = { "" };
-    bool is_login = secret_words_is_directive(directive) || strcmp(directive, "masteruser") == 0 ||
-                    strcmp(directive, "primaryuser") == 0;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool admits = strcmp(directive, "maxclients") == 0 && primary != MODEL_NOBODY &&
                       recovery_is_shielded_by_maxclients(model, primary);
-        if ((admits || is_login) && recovery_risks_sync(model, i) &&
+        if ((admits || config_change_affects_sync(directive)) && recovery_risks_sync(model, i) &&
             (json_object_get(to, node->id.text) != NULL ||
                 json_object_get(to, node->primary.text) != NULL))
             text_print(text.text, sizeof text.text,

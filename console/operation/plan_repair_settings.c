@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
+#include "console/operation/config_change.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
 #include <stdio.h>
@@ -35,7 +36,7 @@ static const struct model_node *plan_repair_node(const struct repair *repair)
     return NULL;
 }
 
-/* Adds the step that sets the directive at all nodes of the plan. */
+/* Adds the step that sets the directive at all nodes of the plan, unless that could lose keys. */
 static bool plan_repair_set(const struct repair *repair, const char *directive, const char *format,
     ...) __attribute__((format(printf, 3, 4)));
 static bool plan_repair_set(
@@ -47,6 +48,14 @@ static bool plan_repair_set(
     vsnprintf(step->value, sizeof step->value, format, args);
     va_end(args);
     snprintf(step->directive, sizeof step->directive, "%s", directive);
+    json_t *values = json_object();
+    for (size_t i = 0; i < repair->plan->node_count; i++)
+        json_object_set_new(values, repair->plan->nodes[i].id.text, json_string(step->value));
+    struct finding_text loss = config_change_describe_loss(repair->model, directive, values);
+    json_decref(values);
+    if (loss.text[0] != '\0')
+        return error_set(
+            repair->error, "%s isn't set to %s: %s", directive, step->value, loss.text);
     plan_note(repair->plan,
         "slotctl config undo reverts this; run CONFIG REWRITE to keep it after a restart");
     return true;

@@ -722,9 +722,11 @@ Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
     expect_change_warning(7005, "maxmemory", "50mb", NULL);
     expect_change_warning(7005, "masterauth", "", "7005 may then synchronize");
     expect_change_warning(7001, "requirepass", "", "7005 may then synchronize");
+    expect_change_warning(7001, "repl-diskless-sync", "yes", "7005 may then synchronize");
     expect_change_warning(7002, "requirepass", "", NULL);
 
     struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+    figures->link_up = true;
     figures->backlog_size = 64 << 20;
     expect_change_warning(7005, "maxmemory", "50mb", "would evict");
     figures->memory_max = 40 << 20;
@@ -744,4 +746,21 @@ Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
     outage_lose_primary(&model, outage_servers[1], &outage_disks[2], &outage_copies[1], 1, true);
     expect_change_warning(7005, "cluster-replica-validity-factor", "0", "7005 may then be elected");
     expect_change_warning(7005, "cluster-replica-no-failover", "yes", NULL);
+}
+
+/* Only the failure of its full syncs has preserved the replica's keys. */
+Test(console_guard, no_larger_backlog_lets_a_last_copy_synchronize)
+{
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    struct error error;
+    fake_cluster_say(model, 7001,
+        "master_replid:new\r\nuptime_in_seconds:15\r\nsync_full:9\r\nrepl_backlog_size:"
+        "1048576\r\ntotal_system_memory:16000000000\r\n");
+    outage_set_replica(model, ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    primary->earlier[0] = (struct model_figures){ 0 };
+    primary->earlier_at[0] = primary->figures_at - 10000;
+    outage_expect_advice(model, "full-syncs-repeat", "run SAVE on 7005");
+    cr_expect_not(plan_repair_is_possible(
+        model, fake_cluster_finding(model, "full-syncs-repeat"), NULL, &error));
+    cr_expect_not_null(strstr(error.text, "7005 may then synchronize"), "%s", error.text);
 }
