@@ -311,3 +311,22 @@ Test(last_copy_replica, primary_accepts_no_key_while_it_gives_up_an_empty_slot, 
         client_close(admin);
     }
 }
+
+/* The cluster bus makes it a replica only after it has loaded its data. */
+Test(last_copy_replica, restarted_replica_accepts_no_flush, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "cluster-node-timeout 60000\n");
+    struct node *replica = cluster->nodes[1];
+    struct client *client = client_open(node_port(replica));
+    for (int round = 0; round < 5; round++) {
+        const char *reply = NULL;
+        node_kill(replica);
+        node_spawn(replica, NULL);
+        for (int64_t end = now_ms() + wait_limit(20000); !reply || strstr(reply, "LOADING");) {
+            cr_assert_lt(now_ms(), end);
+            reply = reply || client_connect(client) ? client_try(client, "FLUSHALL") : NULL;
+        }
+        cr_expect_not_null(strstr(reply, "READONLY"), "%s", reply);
+    }
+    client_close(client);
+}
