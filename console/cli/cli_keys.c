@@ -504,26 +504,22 @@ static bool cli_keys_was_promoted(
            strcmp(history, node->figures.replid2) != 0;
 }
 
-/* Whether a primary that was noted has since failed, restarted or left. */
-static bool cli_keys_has_lost_primary(const struct model *model, const json_t *primaries)
+static bool cli_keys_had_failover(const struct model *model, const struct cli_keys_owners *owners)
 {
-    size_t intact = 0;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        intact += json_object_get(primaries, node->id.text) != NULL && !model_node_is_lost(node) &&
-                  !cli_keys_has_restarted(primaries, node);
-    }
-    return intact < json_object_size(primaries);
+    for (size_t i = 0; i < model->node_count; i++)
+        if (cli_keys_was_promoted(owners, model->nodes[i]) ||
+            cli_keys_has_restarted(owners->primaries, model->nodes[i]))
+            return true;
+    return false;
 }
 
-/* A primary that wasn't noted, or MODEL_NOBODY. */
-static int cli_keys_find_added(const struct model *model, const json_t *primaries)
+/* Whether the noted primaries are running, and no others. */
+static bool cli_keys_has_same_primaries(const struct model *model, const json_t *primaries)
 {
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->member && !model->nodes[i]->replica &&
-            json_object_get(primaries, model->nodes[i]->id.text) == NULL)
-            return i;
-    return MODEL_NOBODY;
+    json_t *now = cli_keys_list_primaries(model);
+    bool same = json_equal(now, primaries);
+    json_decref(now);
+    return same;
 }
 
 /* Finds the slots whose keys may have been lost since the owners were noted. False: there are none,
@@ -539,28 +535,29 @@ static bool cli_keys_find_failovers(
     }
     if (!cli_keys_check_primaries(keys, model, owners->primaries))
         return false;
-    bool has_lost_primary = cli_keys_has_lost_primary(model, owners->primaries), has_moves = false;
+    bool had_failover = cli_keys_had_failover(model, owners), has_moves = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
         if (now == MODEL_NOBODY)
             continue;
-        /* A slot that has left and returned shows only in its owner's epoch. */
+        /* A slot that has left and returned shows only in its owner's epoch. That is too uncertain
+         * a reason to undo what clients have deleted. */
         bool may_have_moved =
             now != before || model->nodes[now]->config_epoch != owners->epochs[slot];
         if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
+            cli_keys_was_promoted(owners, model->nodes[before]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
-            (may_have_moved && has_lost_primary))
+            (may_have_moved && had_failover && keys->is_sole_writer))
             slot_set_add(slots, slot);
         else
             has_moves |= may_have_moved;
     }
-    int added = has_moves ? cli_keys_find_added(model, owners->primaries) : MODEL_NOBODY;
-    if (added != MODEL_NOBODY && !keys->is_sole_writer) /* import --follow copies them again */
-        cli_print(keys->cli,
-            "warning: %s became a primary while keys were being written, so slotctl can't tell "
-            "whether any of them were lost. If it was restarted or promoted in a failover, run "
-            "this command again\n",
-            finding_node_name(model, added).text);
+    if (has_moves && !keys->is_sole_writer && /* import --follow copies these slots again */
+        (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)))
+        cli_announce(keys->cli, "warning: slots have moved and the primaries have changed while "
+                                "keys were being written, so slotctl can't tell "
+                                "whether any keys were lost. If a node has failed or was "
+                                "restarted, copy the missing keys again");
     return !slot_set_is_empty(slots);
 }
 

@@ -365,7 +365,7 @@ static const char *follow_find_loss(struct import_follow *follow, const struct m
     const struct follow_target *target = follow_find_target(follow, node);
     if (target == NULL) /* a node is empty when it joins */
         return node->figures.loaded_keys > 0 && slot_set_overlaps(&node->slots, &follow->deleted)
-                   ? "has taken over or was restarted, and may still have keys that were deleted"
+                   ? "has loaded keys from a file or a primary, and may have some that were deleted"
                    : NULL;
     if (strcmp(target->run_id, node->run_id) != 0)
         return "was restarted, and may have lost keys";

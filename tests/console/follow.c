@@ -555,3 +555,23 @@ Test(console_follow, a_slot_that_returns_from_a_failed_node_is_copied_again, LON
     finish_import();
     node_expect(first, "one", "GET {b}1");
 }
+
+/* No keys can have been lost, so it doesn't matter that some were deleted. */
+Test(console_follow, a_primary_may_be_removed_from_the_cluster, CASE_TEST)
+{
+    struct node *source = node_start_owner("%s", quick_sync);
+    target = cluster_start(3, 0, "");
+    struct node *spare = cluster_add_node(target, NULL), *first = target->nodes[0];
+    const char *at = scratch_printf("-p %d --yes", node_port(first));
+    cr_assert_eq(slotctl("%s add %s", at, node_address(spare)), 0, "%s", slotctl_output);
+    node_expect(source, "OK", "SET {b}1 one"); /* slot 3300 */
+    start_import(source, "");
+    wait_until_following();
+    node_expect(source, "1", "DEL {b}1");
+    wait_until(30000, node_integer(first, "DBSIZE") == 0);
+    setenv("XDG_STATE_HOME", scratch_path("other"), 1);
+    cr_assert_eq(
+        slotctl("%s reshard --to %d --range 6000", at, node_port(first)), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s remove %d", at, node_port(spare)), 0, "%s", slotctl_output);
+    finish_import();
+}
