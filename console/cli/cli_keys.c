@@ -15,6 +15,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/open_slots.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -522,6 +523,16 @@ static bool cli_keys_has_same_primaries(const struct model *model, const json_t 
     return same;
 }
 
+/* The target of an open slot gets its new keys. target may be MODEL_NOBODY. */
+static bool cli_keys_target_has_failed(
+    const struct model *model, const struct cli_keys_owners *owners, int target)
+{
+    const struct model_node *node = target != MODEL_NOBODY ? model->nodes[target] : NULL;
+    return node != NULL &&
+           (node->replica || model_node_is_lost(node) || cli_keys_was_promoted(owners, node) ||
+               cli_keys_has_restarted(owners->primaries, node));
+}
+
 /* Finds the slots whose keys may have been lost since the owners were noted. False: there are none,
  * or keys->failure is set. */
 static bool cli_keys_find_failovers(
@@ -544,7 +555,10 @@ static bool cli_keys_find_failovers(
          * a reason to undo what clients have deleted. */
         bool may_have_moved =
             now != before || model->nodes[now]->config_epoch != owners->epochs[slot];
-        if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
+        int target = open_slots_named_target(&model->slots[slot]);
+        may_have_moved |= target != MODEL_NOBODY;
+        if (before == MODEL_NOBODY || cli_keys_target_has_failed(model, owners, target) ||
+            cli_keys_was_promoted(owners, model->nodes[now]) ||
             cli_keys_was_promoted(owners, model->nodes[before]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
             (may_have_moved && had_failover && keys->is_sole_writer))
@@ -552,6 +566,7 @@ static bool cli_keys_find_failovers(
         else
             has_moves |= may_have_moved;
     }
+    keys->may_have_old_values |= has_moves && had_failover && keys->replace;
     if (has_moves && !keys->is_sole_writer && /* import --follow copies these slots again */
         (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)))
         cli_announce(keys->cli, "warning: slots have moved and the primaries have changed while "

@@ -575,3 +575,27 @@ Test(console_follow, a_primary_may_be_removed_from_the_cluster, CASE_TEST)
     cr_assert_eq(slotctl("%s remove %d", at, node_port(spare)), 0, "%s", slotctl_output);
     finish_import();
 }
+
+/* The slot's owner and its epoch stay the same. */
+Test(console_follow, a_plain_import_writes_an_open_slot_again_if_its_target_restarts, CASE_TEST)
+{
+    struct node *source = node_start_owner("");
+    target = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    struct node *from = target->nodes[2], *to = target->nodes[0];
+    node_expect(source, "OK", "MSET {a}1 one {a}2 two");
+    node_expect(source, "OK", "SET {c}1 three");
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(from));
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(to));
+    node_expect(target->nodes[1], "OK", "CLIENT PAUSE 60000 WRITE");
+    output = scratch_path("output");
+    import = slotctl_start(output, scratch_printf("-p %d --timeout 60 --yes import %s",
+                                       node_port(from), node_address(source)));
+    wait_until(30000, node_integer(to, "DBSIZE") == 2);
+    node_kill(to);
+    node_restart(to);
+    for (int i = 0; i < 3; i++)
+        wait_until(30000, strstr(node_text(target->nodes[i], "CLUSTER INFO"), "state:ok") != NULL);
+    node_expect(target->nodes[1], "OK", "CLIENT UNPAUSE");
+    expect_end(0, "2 keys written again");
+    node_expect(to, "2", "DBSIZE");
+}
