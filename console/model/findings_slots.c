@@ -288,6 +288,8 @@ static void findings_find_not_served(
             findings_advise_takeover(finding, model, i, &risk);
         else if (node->contact == MODEL_SCRIPT_RUNS)
             findings_advise_on_script(finding, model, i);
+        if (!model_node_is_loading(node) && (node->misplaced || node->blocked))
+            recovery_backup_advise_first(finding, model, i);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
+#include "console/model/recovery_backup.h"
 #include <string.h>
 
 enum { PAUSED_MS = 3000 };
@@ -87,6 +88,7 @@ static void findings_find_failed_save(
                 finding_save_elsewhere(model, node).text);
         else
             finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
+        recovery_backup_advise_first(finding, model, i); /* MISCONF keeps replicas out */
     }
 }
 

@@ -415,15 +415,21 @@ static struct finding_text config_change_describe_evictions(
     return text;
 }
 
-/* Whether a wrong value can make the connection or the full sync of a replica fail. */
-static bool config_change_affects_sync(const char *directive)
+/* Whether the present value may be what makes the replicas of this primary fail to synchronize. */
+static bool config_change_affects_sync(
+    const struct model *model, int primary, const char *directive)
 {
-    static const char *const prefixes[] = { "bind", "client-output-buffer-limit", "dbfilename",
-        "dir", "dual-channel-", "masteruser", "primaryuser", "protected-mode", "rdb", "repl-",
-        "tls-" };
-    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
-        if (strncmp(directive, prefixes[i], strlen(prefixes[i])) == 0)
+    static const char *const always[] = { "bind", "client-output-buffer-limit", "cluster-announce-",
+        "dbfilename", "dir", "dual-channel-", "masteruser", "port", "primaryuser", "protected-mode",
+        "rdb", "repl-", "tls-" };
+    for (size_t i = 0; i < sizeof always / sizeof *always; i++)
+        if (strncmp(directive, always[i], strlen(always[i])) == 0)
             return true;
+    if (strcmp(directive, "maxclients") == 0)
+        return recovery_is_shielded_by_maxclients(model, primary);
+    if (strcmp(directive, "save") == 0 || strcmp(directive, "stop-writes-on-bgsave-error") == 0 ||
+        strcmp(directive, "appendonly") == 0)
+        return model_node_has_disk_error(model->nodes[primary]); /* it answers MISCONF */
     return secret_words_is_directive(directive);
 }
 
@@ -435,9 +441,8 @@ static struct finding_text config_change_describe_sync(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool admits = strcmp(directive, "maxclients") == 0 && primary != MODEL_NOBODY &&
-                      recovery_is_shielded_by_maxclients(model, primary);
-        if ((admits || config_change_affects_sync(directive)) && recovery_risks_sync(model, i) &&
+        if (recovery_risks_sync(model, i) &&
+            config_change_affects_sync(model, primary, directive) &&
             (json_object_get(to, node->id.text) != NULL ||
                 json_object_get(to, node->primary.text) != NULL))
             text_print(text.text, sizeof text.text,

@@ -723,7 +723,11 @@ Test(console_guard, a_change_of_the_configuration_names_what_it_would_lose)
     expect_change_warning(7005, "masterauth", "", "7005 may then synchronize");
     expect_change_warning(7001, "requirepass", "", "7005 may then synchronize");
     expect_change_warning(7001, "repl-diskless-sync", "yes", "7005 may then synchronize");
+    expect_change_warning(7001, "cluster-announce-port", "0", "7005 may then synchronize");
     expect_change_warning(7002, "requirepass", "", NULL);
+    expect_change_warning(7001, "save", "", NULL);
+    model->nodes[fake_cluster_find(model, 7001)]->figures.save_failed = true;
+    expect_change_warning(7001, "save", "", "7005 may then synchronize");
 
     struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7005)]->figures;
     figures->link_up = true;
@@ -763,4 +767,19 @@ Test(console_guard, no_larger_backlog_lets_a_last_copy_synchronize)
     cr_expect_not(plan_repair_is_possible(
         model, fake_cluster_finding(model, "full-syncs-repeat"), NULL, &error));
     cr_expect_not_null(strstr(error.text, "7005 may then synchronize"), "%s", error.text);
+}
+
+/* The primary's MISCONF error has kept the replica out since the primary's restart. */
+Test(console_guard, no_save_lets_a_replica_synchronize_that_may_have_more)
+{
+    struct error error;
+    fake_cluster_say(model, 7001,
+        "master_replid:new\r\nuptime_in_seconds:15\r\nrdb_last_bgsave_status:err\r\ndb0:keys=4000,"
+        "expires=0\r\n");
+    fake_cluster_set_saving(model, 7001, "3600 1", "yes");
+    outage_set_replica(model, ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    cr_assert_not(recovery_is_last_copy(model, fake_cluster_find(model, 7005)));
+    outage_expect_advice(model, "save-failed", "run SAVE on 7005");
+    cr_expect_not(
+        plan_repair_is_possible(model, fake_cluster_finding(model, "save-failed"), NULL, &error));
 }

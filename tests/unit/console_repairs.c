@@ -387,7 +387,9 @@ Test(console_repairs, a_partition_is_not_taken_for_a_wrong_address)
     const struct finding *found = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(found);
     cr_expect_not_null(strstr(found->text, "from here or from its replicas"), "%s", found->text);
-    cr_expect_eq(strstr(found->advice, "check the network"), found->advice, "%s", found->advice);
+    cr_expect_eq(
+        strstr(found->advice, "first run SAVE on 7004"), found->advice, "%s", found->advice);
+    cr_expect_not_null(strstr(found->advice, "Then check the network"), "%s", found->advice);
     cr_expect_eq(found->repair, REPAIR_NONE);
 }
 
