@@ -89,6 +89,11 @@ static void probe_finish(struct model_probe *probe)
     probe->probing->finished(probe->probing);
 }
 
+static bool probe_is_standalone(const struct client_answer *answer)
+{
+    return answer->error != NULL && strstr(answer->error, "cluster support disabled") != NULL;
+}
+
 static enum model_contact probe_contact(
     const struct model_probe *probe, const struct client_answer *answer)
 {
@@ -103,6 +108,8 @@ static enum model_contact probe_contact(
                                                                       : MODEL_COMMAND_REFUSED;
     if (reply_error_is(answer->reply, "BUSY"))
         return MODEL_SCRIPT_RUNS;
+    if (probe_is_standalone(answer) && node_id_is_set(&probe->node->id))
+        return MODEL_OTHER_NODE;
     if (answer->result == CLIENT_ANSWERED)
         return MODEL_COMMAND_REFUSED;
     const struct address *address = &probe->node->address;
@@ -117,7 +124,7 @@ static const char *probe_trouble(const struct client_answer *answer)
 {
     if (answer->error == NULL)
         return "its reply to CLUSTER NODES is not a string";
-    return strstr(answer->error, "cluster support disabled") == NULL
+    return !probe_is_standalone(answer)
                ? answer->error
                : "this server is not a cluster node (cluster-enabled no); slotctl import can copy "
                  "its keys into a cluster";

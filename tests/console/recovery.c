@@ -701,3 +701,15 @@ Test(console_recovery, a_new_dashboard_finds_a_forgotten_primary)
     terminal_wait(terminal, SHOW_MS, scratch_printf("%d", node_port(cluster->nodes[0])));
     quit(terminal);
 }
+
+Test(
+    console_recovery, a_standalone_server_at_an_announced_port_is_not_taken_for_the_node, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "");
+    struct node *other = node_start("timeout 0\n");
+    int port = node_port(cluster->nodes[0]);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET cluster-announce-port %d", node_port(other));
+    expect_found(port, "slots-not-served", "problem", "belongs to another node");
+    cr_expect_eq(slotctl("-p %d --yes config set timeout 77", port), 1, "%s", slotctl_output);
+    node_expect(other, "[timeout, 0]", "CONFIG GET timeout");
+}
