@@ -156,28 +156,34 @@ static void findings_find_last_copy(
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
-        struct finding_text save = { "" }, room = capacity_advise_on_promotion(model, i);
-        char instead[2 * sizeof save] = "";
+        struct finding_text room = capacity_advise_on_promotion(model, i);
+        char save[2 * sizeof room] = "", instead[2 * sizeof room] = "";
         struct format uptime;
         /* Expired keys advance the offset as writes do, so only the user knows which is worse. */
         if (primary->figures.keys > 0) {
+            char own[sizeof room] = ""; /* a successful save ends MISCONF */
+            if (model_node_has_disk_error(primary))
+                text_print(own, sizeof own,
+                    "first run SAVE on %s and copy its RDB file, because the next step may let it "
+                    "synchronize. Then ",
+                    finding->name);
             text_print(instead, sizeof instead,
                 " --accept-loss. This deletes keys that clients create after the backup, and "
                 "undoes changes to existing keys since the primary started %s ago. If those matter "
                 "more than the changes that it has lost, instead run SAVE on %s, add the keys of "
                 "its RDB file with slotctl restore FILE --missing, and restart it",
                 format_duration(&uptime, primary->figures.uptime * 1000), finding->name);
-            text_print(save.text, sizeof save.text,
-                "save the primary's keys, so that slotctl restore FILE --missing can add them "
+            text_print(save, sizeof save,
+                "%ssave the primary's keys, so that slotctl restore FILE --missing can add them "
                 "later (this also brings back keys that were deleted after its last save): "
                 "redis-cli -h %s -p %u --rdb FILE. Then ",
-                primary->address.ip, primary->address.port);
+                own, primary->address.ip, primary->address.port);
         }
         finding_advise(finding,
             "%s%s%sunless clients have deleted these keys, %slet %s take over before you repair "
             "its connection: %s failover %s --takeover%s",
             recovery_advise_on_siblings(model, index, i).text, room.text,
-            room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
+            room.text[0] != '\0' ? ". Then, " : "", save, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);
         findings_add_deadline(finding, model->nodes[i]);
     }

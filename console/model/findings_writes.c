@@ -86,6 +86,8 @@ static void findings_find_failed_save(
             finding_advise(finding,
                 "check for a full disk, and check the permissions of its directory%s",
                 finding_save_elsewhere(model, node).text);
+        else if (model_find_replica(model, i, recovery_risks_sync) != MODEL_NOBODY)
+            finding_advise(finding, "check for a full disk, and run BGSAVE on %s", finding->name);
         else
             finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
         recovery_backup_advise_first(finding, model, i); /* MISCONF keeps replicas out */

@@ -50,14 +50,6 @@ bool plan_repair_save(const struct repair *repair)
             "a replica has the last copy of this shard's keys. A save could "
             "overwrite an older file that has them, too, or allow the sync that "
             "deletes them: first follow the advice for last-copy");
-    int replica = node != MODEL_NOBODY
-                      ? model_find_replica(repair->model, node, recovery_risks_sync)
-                      : MODEL_NOBODY;
-    if (replica != MODEL_NOBODY)
-        return error_set(repair->error,
-            "%s may then synchronize, which deletes any writes that its primary lacks. Save its "
-            "keys as slotctl check advises, and then run BGSAVE on the primary yourself",
-            finding_node_name(repair->model, replica).text);
     if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);
