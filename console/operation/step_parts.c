@@ -146,14 +146,19 @@ static void step_parts_advise_check(struct operation *operation, int entry)
         step_command_line(operation, entry).text);
 }
 
-/* All moves of the group have succeeded. */
-static void step_parts_end_restarted(struct operation *operation, const char *restart)
+/* Once all slots have moved, there is nothing to resume. */
+static void step_parts_advise(struct operation *operation, int entry)
 {
-    int entry = step_current(operation)->node;
     if (operation->slots_done == operation->slots_total)
         step_parts_advise_check(operation, entry);
     else
         step_write_resume(operation, entry);
+}
+
+/* All moves of the group have succeeded. */
+static void step_parts_end_restarted(struct operation *operation, const char *restart)
+{
+    step_parts_advise(operation, step_current(operation)->node);
     step_end(operation, OPERATION_FAILED, "%u of %u slots were moved%s%s", operation->slots_done,
         operation->slots_total, restart, step_parts_describe_evictions(operation).text);
 }
@@ -175,7 +180,7 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
         step_parts_describe_evictions(operation).text);
 }
 
-static void step_parts_end_cancelled(struct operation *operation)
+static void step_parts_end_cancelled(struct operation *operation, const char *restart)
 {
     const struct step_parts *parts = operation->parts;
     struct slot_set finished = { 0 }, rolled_back = { 0 };
@@ -191,13 +196,13 @@ static void step_parts_end_cancelled(struct operation *operation)
     if (any_back)
         text_print(back_text, sizeof back_text, "%s rolled back %s", any_finished ? "," : ";",
             format_slots(&rolled_back).text);
-    step_write_resume(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
-    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s",
+    step_parts_advise(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
+    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s%s",
         operation->slots_done, operation->slots_total, finished_text, back_text,
         step_parts_describe_unreached(
             operation, any_finished || any_back ? "" : "; no slot is open")
             .text,
-        step_parts_describe_evictions(operation).text);
+        restart, step_parts_describe_evictions(operation).text);
 }
 
 /* --- which moves run together --- */
@@ -284,7 +289,7 @@ static void step_parts_continue(struct operation *operation)
     if (parts->failed != NULL) {
         step_parts_end_failed(operation, parts->failed);
     } else if (any_waits || parts->count > 0) {
-        step_parts_end_cancelled(operation);
+        step_parts_end_cancelled(operation, restart.text);
     } else if (restart.text[0] != '\0') {
         step_parts_end_restarted(operation, restart.text);
     } else {

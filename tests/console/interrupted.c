@@ -546,6 +546,27 @@ Test(console_interrupted, resume_reports_that_a_node_restarts_without_the_keys, 
     expect_restart_to_be_reported(1, "atomic", SIGINT, "has restarted during an unfinished move");
 }
 
+Test(console_interrupted, a_cancelled_move_reports_a_restart_of_its_target, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
+    struct node *target = cluster->nodes[1];
+    const char *path = scratch_path("move.out");
+    cluster_fill(cluster, "{06S}", 4000);
+    pid_t move = slotctl_start(
+        path, scratch_printf("-p %d --rate 100 --yes --move-method keys reshard --to %d --range 0",
+                  node_port(cluster->nodes[0]), node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > 0);
+    kill(move, SIGSTOP);
+    node_kill(target);
+    node_restart(target);
+    cluster_wait_ok(cluster, 20000);
+    kill(move, SIGCONT);
+    wait_until(30000, node_integer(target, "DBSIZE") > 0 || slotctl_has_ended(move));
+    kill(move, SIGINT);
+    waitpid(move, NULL, 0);
+    cr_expect_not_null(strstr(file_read(path, NULL), "restarted"), "%s", file_read(path, NULL));
+}
+
 Test(console_interrupted, resume_fails_if_keys_are_lost_although_all_slots_move, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 20000\n");
