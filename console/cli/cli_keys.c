@@ -197,8 +197,11 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
     struct reply_redirect redirect;
     struct bytes text = { "", 0 };
     reply_text(reply, &text);
-    if (reply_redirect_parse(reply, &redirect))
+    if (reply_redirect_parse(reply, &redirect)) {
+        if (redirect.ask)
+            slot_set_add(&keys->asked, slot_of_key(buffer_bytes(&request->name)));
         return true;
+    }
     if (reply->type == REDIS_REPLY_INTEGER && request->payload.len == 0) {
         if (request->replace)
             keys->written++;
@@ -546,7 +549,8 @@ static bool cli_keys_find_failovers(
     }
     if (!cli_keys_check_primaries(keys, model, owners->primaries))
         return false;
-    bool had_failover = cli_keys_had_failover(model, owners), has_moves = false;
+    bool had_failover = cli_keys_had_failover(model, owners), has_moves = false,
+         was_given_up = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
         if (now == MODEL_NOBODY)
@@ -557,7 +561,10 @@ static bool cli_keys_find_failovers(
             now != before || model->nodes[now]->config_epoch != owners->epochs[slot];
         int target = open_slots_named_target(&model->slots[slot]);
         may_have_moved |= target != MODEL_NOBODY;
-        if (before == MODEL_NOBODY || cli_keys_target_has_failed(model, owners, target) ||
+        bool was_asked = slot_set_has(&keys->asked, slot);
+        was_given_up |= was_asked && target == MODEL_NOBODY && !may_have_moved;
+        if (before == MODEL_NOBODY ||
+            (was_asked && cli_keys_target_has_failed(model, owners, target)) ||
             cli_keys_was_promoted(owners, model->nodes[now]) ||
             cli_keys_was_promoted(owners, model->nodes[before]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
@@ -567,12 +574,16 @@ static bool cli_keys_find_failovers(
             has_moves |= may_have_moved;
     }
     keys->may_have_old_values |= has_moves && had_failover && keys->replace;
-    if (has_moves && !keys->is_sole_writer && /* import --follow copies these slots again */
-        (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)))
-        cli_announce(keys->cli, "warning: slots have moved and the primaries have changed while "
-                                "keys were being written, so slotctl can't tell "
-                                "whether any keys were lost. If a node has failed or was "
-                                "restarted, copy the missing keys again");
+    keys->asked = (struct slot_set){ 0 };
+    bool is_uncertain =
+        was_given_up ||
+        (has_moves && (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)));
+    if (is_uncertain && !keys->is_sole_writer) /* import --follow copies these slots again */
+        cli_announce(keys->cli,
+            "warning: slots were moving while keys were being written, and slotctl can't tell "
+            "whether a node has lost any. If one has failed or was restarted, %s",
+            keys->replace ? "keys may be missing or have their old values: run this command again"
+                          : "copy the missing keys again");
     return !slot_set_is_empty(slots);
 }
 
@@ -590,6 +601,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
     cli_keys_add_refused(keys, &again);
+    keys->asked = again.asked;
     keys->may_have_old_values |= again.existing.count > 0;
     if (again.written > 0 || again.existing.count > 0)
         cli_print(keys->cli, "a primary was restarted or replaced in the meantime\n");

@@ -599,3 +599,16 @@ Test(console_follow, a_plain_import_writes_an_open_slot_again_if_its_target_rest
     expect_end(0, "2 keys written again");
     node_expect(to, "2", "DBSIZE");
 }
+
+Test(console_follow, a_stale_open_slot_without_keys_is_no_obstacle, CASE_TEST)
+{
+    struct node *source = node_start_owner("");
+    target = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    struct node *spare = cluster_add_node(target, NULL), *from = target->nodes[2];
+    node_expect(source, "OK", "SET {c}1 three");
+    cluster_meet_node(target, spare);
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(spare));
+    node_kill(spare);
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(from), node_address(source)), 0, "%s",
+        slotctl_output);
+}
