@@ -141,7 +141,9 @@ static struct bytes probe_take_text(struct model_probe *probe, const struct clie
         model_build_contact(model, index, client_now());
         probe_record(probe, RECORDING_CONTACT, BYTES(""));
     } else if (answer->error != NULL || !reply_text(answer->reply, &text)) {
-        const char *why = probe_trouble(answer);
+        const char *why = probe_contact(probe, answer) == MODEL_OTHER_NODE
+                              ? "a server with cluster-enabled no answers at its address"
+                              : probe_trouble(answer);
         model_build_trouble(model, index, probe_contact(probe, answer), why, client_now());
         probe_record_number(probe, RECORDING_TROUBLE, probe_contact(probe, answer), why);
     }
@@ -154,6 +156,11 @@ void probe_count_answer(
     permission_keep(probe->node, permission, permission_is_denial(answer->reply));
     if (--probe->waiting == 0)
         probe_finish(probe);
+}
+
+bool probe_is_at_other_node(const struct model_probe *probe)
+{
+    return probe->node->contact == MODEL_OTHER_NODE;
 }
 
 static void probe_take_ping(void *context, struct client_answer *answer)
@@ -297,7 +304,8 @@ static void probe_take_info(void *context, struct client_answer *answer)
     struct model_probe *probe = context;
     struct model *model = probe->probing->model;
     struct bytes text;
-    if (answer->error == NULL && reply_text(answer->reply, &text)) {
+    if (!probe_is_at_other_node(probe) && answer->error == NULL &&
+        reply_text(answer->reply, &text)) {
         char run_id[sizeof probe->node->run_id];
         memcpy(run_id, probe->node->run_id, sizeof run_id);
         model_build_info(model, probe_node_index(model, probe->node), text, client_now());

@@ -710,6 +710,7 @@ Test(
     int port = node_port(cluster->nodes[0]);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET cluster-announce-port %d", node_port(other));
     expect_found(port, "slots-not-served", "problem", "belongs to another node");
+    cr_expect_not(slotctl_printed("differs"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes config set timeout 77", port), 1, "%s", slotctl_output);
     node_expect(other, "[timeout, 0]", "CONFIG GET timeout");
 }
