@@ -198,8 +198,7 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
     struct bytes text = { "", 0 };
     reply_text(reply, &text);
     if (reply_redirect_parse(reply, &redirect)) {
-        if (redirect.ask)
-            slot_set_add(&keys->asked, slot_of_key(buffer_bytes(&request->name)));
+        slot_set_add(&keys->rerouted, slot_of_key(buffer_bytes(&request->name)));
         return true;
     }
     if (reply->type == REDIS_REPLY_INTEGER && request->payload.len == 0) {
@@ -550,35 +549,35 @@ static bool cli_keys_find_failovers(
     if (!cli_keys_check_primaries(keys, model, owners->primaries))
         return false;
     bool had_failover = cli_keys_had_failover(model, owners), has_moves = false,
-         was_given_up = false;
+         has_returns = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int now = model->slots[slot].owner, before = model_find_id(model, &owners->ids[slot]);
+        int target = open_slots_named_target(&model->slots[slot]);
         if (now == MODEL_NOBODY)
             continue;
-        /* A slot that has left and returned shows only in its owner's epoch. That is too uncertain
-         * a reason to undo what clients have deleted. */
-        bool may_have_moved =
-            now != before || model->nodes[now]->config_epoch != owners->epochs[slot];
-        int target = open_slots_named_target(&model->slots[slot]);
-        may_have_moved |= target != MODEL_NOBODY;
-        bool was_asked = slot_set_has(&keys->asked, slot);
-        was_given_up |= was_asked && target == MODEL_NOBODY && !may_have_moved;
-        if (before == MODEL_NOBODY ||
-            (was_asked && cli_keys_target_has_failed(model, owners, target)) ||
-            cli_keys_was_promoted(owners, model->nodes[now]) ||
+        bool was_rerouted = slot_set_has(&keys->rerouted, slot);
+        bool may_have_moved = now != before || target != MODEL_NOBODY ||
+                              model->nodes[now]->config_epoch != owners->epochs[slot];
+        /* It may have passed through a node that has failed, or its move was given up. That alone
+         * doesn't justify undoing what clients have deleted. */
+        bool is_suspect = may_have_moved ? had_failover : was_rerouted;
+        if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
             cli_keys_was_promoted(owners, model->nodes[before]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
-            (may_have_moved && had_failover && keys->is_sole_writer))
+            (was_rerouted && cli_keys_target_has_failed(model, owners, target)) ||
+            (is_suspect && keys->is_sole_writer)) {
             slot_set_add(slots, slot);
-        else
-            has_moves |= may_have_moved;
+        } else {
+            has_moves |= may_have_moved || was_rerouted;
+            has_returns |= was_rerouted && now == before && target == MODEL_NOBODY;
+        }
     }
     keys->may_have_old_values |= has_moves && had_failover && keys->replace;
-    keys->asked = (struct slot_set){ 0 };
+    keys->rerouted = (struct slot_set){ 0 };
     bool is_uncertain =
-        was_given_up ||
+        has_returns ||
         (has_moves && (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)));
-    if (is_uncertain && !keys->is_sole_writer) /* import --follow copies these slots again */
+    if (is_uncertain && !keys->is_sole_writer) /* see follow_note_primaries */
         cli_announce(keys->cli,
             "warning: slots were moving while keys were being written, and slotctl can't tell "
             "whether a node has lost any. If one has failed or was restarted, %s",
@@ -601,7 +600,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
     cli_keys_add_refused(keys, &again);
-    keys->asked = again.asked;
+    keys->rerouted = again.rerouted;
     keys->may_have_old_values |= again.existing.count > 0;
     if (again.written > 0 || again.existing.count > 0)
         cli_print(keys->cli, "a primary was restarted or replaced in the meantime\n");

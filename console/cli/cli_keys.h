@@ -31,7 +31,7 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 struct cli_keys {
     struct cli *cli;
     bool replace;                 /* overwrite existing keys; may change */
-    struct slot_set asked;        /* slots for which a write was sent to the importing node */
+    struct slot_set rerouted;     /* slots for which a write got a redirect */
     bool is_sole_writer;          /* no clients write, so `replace` also applies to a repeat */
     bool may_have_old_values;     /* a repeat has skipped existing keys; see cli_keys_write_all */
     int64_t written, bytes;       /* bytes of their values */

@@ -612,3 +612,20 @@ Test(console_follow, a_stale_open_slot_without_keys_is_no_obstacle, CASE_TEST)
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(from), node_address(source)), 0, "%s",
         slotctl_output);
 }
+
+/* The key is left on a node that doesn't own its slot. */
+Test(console_follow, a_slot_whose_move_was_given_up_is_copied_again, CASE_TEST)
+{
+    struct node *source = node_start_owner("%s", quick_sync);
+    start_import(source, "");
+    wait_until_following();
+    struct node *from = target->nodes[2], *to = target->nodes[0];
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(from));
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(to));
+    node_expect(source, "OK", "SET {a}1 one");
+    wait_until(30000, node_integer(to, "DBSIZE") == 1);
+    node_expect(from, "OK", "CLUSTER SETSLOT 15495 STABLE");
+    node_expect(to, "OK", "CLUSTER SETSLOT 15495 STABLE");
+    finish_import();
+    node_expect(from, "one", "GET {a}1");
+}
