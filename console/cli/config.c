@@ -542,8 +542,7 @@ const struct cli_command config_command = {
         "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
         "not set if ACL rules have given the default user other passwords. If slotctl foresees "
         "that a node would evict keys, or that a replica could synchronize or be elected with a "
-        "loss of data, "
-        "--yes also requires --accept-loss.",
+        "loss of data, --yes also requires --accept-loss.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
                      .is_list = true },
         [CONFIG_REWRITE] = { "--rewrite", NULL,

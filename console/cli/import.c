@@ -453,11 +453,9 @@ static int import_copy_all(void *context)
                                   : "--replace overwrites them");
     cli_print(cli, "\n");
     if (import->follow && import->failure[0] == '\0') {
+        const char *next = " before you switch over; this import then copies them";
         if (import->strays > 0)
-            cli_announce(cli, "warning: %s",
-                import_describe_strays(
-                    import, " before you switch over; this import then copies them")
-                    .text);
+            cli_announce(cli, "warning: %s", import_describe_strays(import, next).text);
         import_report_evictions(import); /* before the user decides to switch over */
         import_follow_run(import->follower, &total);
     }

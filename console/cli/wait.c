@@ -80,7 +80,7 @@ static bool wait_has_answer(struct waiting *waiting, int index)
 {
     const struct model_node *node = waiting->model->nodes[index];
     struct finding_text name = finding_node_name(waiting->model, index);
-    if (model_node_is_lost(node))
+    if (model_node_is_lost(node) || (!node->has_view && node->trouble[0] == '\0'))
         return wait_misses(waiting, "%s %s", name.text, finding_node_state(node).text);
     return (node->has_view && node->contact == MODEL_ANSWERED) ||
            wait_misses(waiting, "%s doesn't answer: %s", name.text, node->trouble);

@@ -120,12 +120,15 @@ static enum model_contact probe_contact(
                                                                  : MODEL_NO_CONNECTION;
 }
 
-static const char *probe_trouble(const struct client_answer *answer)
+static const char *probe_trouble(
+    const struct model_probe *probe, const struct client_answer *answer)
 {
     if (answer->error == NULL)
         return "its reply to CLUSTER NODES is not a string";
-    return !probe_is_standalone(answer)
-               ? answer->error
+    if (!probe_is_standalone(answer))
+        return answer->error;
+    return node_id_is_set(&probe->node->id)
+               ? "a server with cluster-enabled no answers at its address"
                : "this server is not a cluster node (cluster-enabled no); slotctl import can copy "
                  "its keys into a cluster";
 }
@@ -141,9 +144,7 @@ static struct bytes probe_take_text(struct model_probe *probe, const struct clie
         model_build_contact(model, index, client_now());
         probe_record(probe, RECORDING_CONTACT, BYTES(""));
     } else if (answer->error != NULL || !reply_text(answer->reply, &text)) {
-        const char *why = probe_contact(probe, answer) == MODEL_OTHER_NODE
-                              ? "a server with cluster-enabled no answers at its address"
-                              : probe_trouble(answer);
+        const char *why = probe_trouble(probe, answer);
         model_build_trouble(model, index, probe_contact(probe, answer), why, client_now());
         probe_record_number(probe, RECORDING_TROUBLE, probe_contact(probe, answer), why);
     }
@@ -156,11 +157,6 @@ void probe_count_answer(
     permission_keep(probe->node, permission, permission_is_denial(answer->reply));
     if (--probe->waiting == 0)
         probe_finish(probe);
-}
-
-bool probe_is_at_other_node(const struct model_probe *probe)
-{
-    return probe->node->contact == MODEL_OTHER_NODE;
 }
 
 static void probe_take_ping(void *context, struct client_answer *answer)
@@ -304,7 +300,8 @@ static void probe_take_info(void *context, struct client_answer *answer)
     struct model_probe *probe = context;
     struct model *model = probe->probing->model;
     struct bytes text;
-    if (!probe_is_at_other_node(probe) && answer->error == NULL &&
+    /* The figures of another server would hide what the node was last seen with. */
+    if (probe->node->contact != MODEL_OTHER_NODE && answer->error == NULL &&
         reply_text(answer->reply, &text)) {
         char run_id[sizeof probe->node->run_id];
         memcpy(run_id, probe->node->run_id, sizeof run_id);

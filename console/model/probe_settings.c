@@ -15,7 +15,7 @@ enum { SETTINGS_MS = 30000 /* between two requests for a node's directives */ };
 static void probe_take_setting(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
-    const redisReply *reply = probe_is_at_other_node(probe) ? NULL : answer->reply;
+    const redisReply *reply = probe->node->contact == MODEL_OTHER_NODE ? NULL : answer->reply;
     struct model_settings before = probe->node->settings;
     enum setting setting = probe->settings_answered++;
     struct bytes name, value;
@@ -46,7 +46,7 @@ static void probe_take_other_settings(void *context, struct client_answer *answe
 {
     struct model_probe *probe = context;
     struct buffer text = { 0 };
-    if (answer->error == NULL && !probe_is_at_other_node(probe))
+    if (answer->error == NULL && probe->node->contact != MODEL_OTHER_NODE)
         setting_write_others(answer->reply, &text);
     else if (permission_is_denial(answer->reply))
         buffer_append_text(&text, SETTING_OTHERS_DENIED);

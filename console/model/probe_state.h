@@ -39,8 +39,4 @@ struct model_probe {
     int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */
 };
 
-/* Whether the reply to CLUSTER NODES has come from another server. Its figures and directives say
- * nothing about the node's data. */
-bool probe_is_at_other_node(const struct model_probe *probe);
-
 #endif
