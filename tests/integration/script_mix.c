@@ -567,6 +567,8 @@ static void check_nothing_is_left(struct node *node, int descriptors)
     enum { OTHER_FILES = 5 };
     wait_until(20000, node_info_is(node, "connected_clients", "1"));
     wait_until(20000, node_info_is(node, "blocked_clients", "0"));
+    /* The script of a client that has gone may still be running. It must not cause BUSY. */
+    wait_until(20000, strcmp(node_text(node, "CONFIG SET busy-reply-threshold 60000"), "OK") == 0);
     node_expect(node, "0", "PUBSUB NUMPAT");
     node_expect(node, "[]", "PUBSUB CHANNELS");
     node_expect(node, "[]", "PUBSUB SHARDCHANNELS");
