@@ -36,6 +36,7 @@
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
 #include "server/store/lazy.h"
+#include "server/store/slot_queue.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/memory_usage.h"
@@ -192,6 +193,7 @@ static bool main_start(struct error *error)
 static bool main_close(void)
 {
     struct error error;
+    slot_queue_wake_all(); /* the threads that are joined below may be waiting for a slot */
     slot_job_end_threads();
     tls_threads_stop();
     bus_thread_stop();

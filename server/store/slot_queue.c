@@ -27,6 +27,7 @@ struct chain {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the following */
 static struct chain chains[CHAINS];
 static uint64_t last_ticket;
+static bool wakes_all; /* see slot_queue_wake_all */
 
 struct slot_lock slot_queue_all;
 atomic_size_t slot_queue_places; /* written under the mutex */
@@ -60,7 +61,8 @@ static void slot_queue_wake_next(const struct slot_lock *lock)
                 waiter->woken = true;
                 waiter->wake(waiter);
             }
-            return;
+            if (!wakes_all)
+                return;
         }
         if (slot_queue_holds_back(place)) {
             bool batch_is_running = place->is_kept && !waiter->awaited;
@@ -272,6 +274,17 @@ void slot_queue_released(struct slot_lock *lock)
     pthread_mutex_lock(&mutex);
     slot_queue_wake_next(lock);
     slot_queue_wake_next(&slot_queue_all);
+    pthread_mutex_unlock(&mutex);
+}
+
+void slot_queue_wake_all(void)
+{
+    pthread_mutex_lock(&mutex);
+    wakes_all = true;
+    for (size_t i = 0; i < CHAINS; i++)
+        for (const struct slot_place *place = chains[i].first; place; place = place->next)
+            if (place->waiter->wake && !place->waiter->woken)
+                slot_queue_wake_next(place->lock);
     pthread_mutex_unlock(&mutex);
 }
 

@@ -57,6 +57,10 @@ void slot_queue_leave_one(struct slot_waiter *waiter, const struct slot_lock *lo
  * the same slots again. */
 void slot_queue_keep(struct slot_waiter *waiter, const struct slot_lock *lock);
 
+/* For the shutdown, when the workers have stopped: their waiters will never leave. From now on,
+ * all waiters of a free lock are woken, not only the first. */
+void slot_queue_wake_all(void);
+
 /* For threads with nothing else to do: waits in the kernel until take(lock) returns true. It is
  * called whenever it is this thread's turn in the queue. */
 void slot_queue_wait(struct slot_lock *lock, bool (*take)(struct slot_lock *lock));

@@ -52,6 +52,24 @@ Test(slot_queue, first_is_woken_first)
 }
 
 /* A waiter doesn't miss a release that comes just before it joins. */
+/* The first waiter belongs to a worker that has stopped, and the second to the snapshot thread. */
+Test(slot_queue, no_waiter_holds_up_the_others_at_a_shutdown)
+{
+    struct slot_waiter first = WAITER, second = WAITER, third = WAITER;
+    hold_long(&a);
+    slot_queue_join(&first, &a.lock);
+    slot_queue_join(&second, &a.lock);
+    slot_lock_release(&a.lock);
+    cr_assert_eq(woken_count, 1);
+    slot_queue_wake_all();
+    cr_assert(woken_count == 2 && woken[1] == &second);
+    slot_queue_join(&third, &a.lock);
+    cr_assert(woken_count == 3 && woken[2] == &third);
+    slot_queue_leave(&first);
+    slot_queue_leave(&second);
+    slot_queue_leave(&third);
+}
+
 Test(slot_queue, who_waits_for_a_free_lock_is_woken_at_once)
 {
     struct slot_waiter waiter = WAITER;
