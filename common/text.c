@@ -1,6 +1,7 @@
 /* Source of the rules for UTF-8: RFC 3629, section 3. */
 #include "common/text.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -79,4 +80,11 @@ size_t text_print(char *text, size_t size, const char *format, ...)
     size_t len = text_vprint(text, size, format, args);
     va_end(args);
     return len;
+}
+
+char *text_to_lower(char *text)
+{
+    for (char *at = text; *at != '\0'; at++)
+        *at = (char)tolower((unsigned char)*at);
+    return text;
 }

@@ -19,5 +19,7 @@ size_t text_print(char *text, size_t size, const char *format, ...)
 size_t text_vprint(char *text, size_t size, const char *format, va_list args);
 /* The same for several lines: '\n' stays. */
 size_t text_vprint_lines(char *text, size_t size, const char *format, va_list args);
+/* Converts the ASCII letters of the text to lower case, in place. Returns the text. */
+char *text_to_lower(char *text);
 
 #endif

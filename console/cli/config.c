@@ -1,6 +1,7 @@
 /* config: directives of all nodes: shows them, finds those that differ, sets them, and undoes
  * changes. */
 #include "common/memory.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
@@ -13,7 +14,6 @@
 #include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -37,13 +37,6 @@ static void config_drop_second_names(json_t *directives)
     }
 }
 
-static char *config_lower(char *name)
-{
-    for (char *at = name; *at != '\0'; at++)
-        *at = (char)tolower((unsigned char)*at);
-    return name;
-}
-
 /* Asks all nodes for the directives that match the pattern: {"name": {"ID of a node": "value"}}.
  * NULL if a node doesn't answer. Some nodes repeat a name as it was requested, others use their own
  * spelling. */
@@ -63,7 +56,7 @@ static json_t *config_ask(struct cli *cli, struct cli_nodes *nodes, const char *
             if (!reply_text(node->reply->element[e], &name) ||
                 !reply_text(node->reply->element[e + 1], &value))
                 continue;
-            char *key = config_lower(memory_copy_as_text(name.data, name.len));
+            char *key = text_to_lower(memory_copy_as_text(name.data, name.len));
             json_t *values = json_object_get(directives, key);
             if (values == NULL && json_object_set_new(directives, key, json_object()) == 0)
                 values = json_object_get(directives, key);
@@ -512,7 +505,7 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
     if ((verb == SET || verb == UNDO) && !cli->options.dry_run &&
         !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
-    const char *name = arguments->count > 1 ? config_lower(arguments->words[1]) : NULL;
+    const char *name = arguments->count > 1 ? text_to_lower(arguments->words[1]) : NULL;
     int code = cli_nodes_choose(cli, "--at", arguments->values[CONFIG_AT], &nodes);
     if (code == CLI_DONE && verb == SET)
         code = config_set(cli, &nodes, arguments, name);

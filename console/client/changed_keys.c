@@ -6,11 +6,11 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include "common/resp.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/full_sync.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include <ctype.h>
 #include <event2/event.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -120,8 +120,7 @@ static void changed_keys_write_name(char *name, const struct bytes *argv, size_t
 {
     snprintf(name, COMMAND_NAME_MAX, "%.*s%s%.*s", BYTES_SHOWN(argv[0], 90), words > 1 ? "|" : "",
         BYTES_SHOWN(words > 1 ? argv[1] : BYTES(""), 90));
-    for (; *name != '\0'; name++)
-        *name = (char)tolower((unsigned char)*name);
+    text_to_lower(name);
 }
 
 static void changed_keys_on_keys(void *context, struct client_answer *answer)

@@ -4,7 +4,6 @@
 #include "common/text.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
-#include <ctype.h>
 #include <math.h>
 #include <string.h>
 
@@ -150,8 +149,7 @@ static void capacity_change(struct model_node *node, const char *directive, cons
     if (!setting_usual_name(directive, name, sizeof name))
         text_print(name, sizeof name, "%s", directive);
     text_print(lower, sizeof lower, "%s", value);
-    for (char *at = lower; *at != '\0'; at++)
-        *at = (char)tolower((unsigned char)*at);
+    text_to_lower(lower);
     setting_keep(&node->settings, bytes_of(name), bytes_of(lower));
     if (!number_parse_size(bytes_of(lower), &size))
         return;
