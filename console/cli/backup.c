@@ -469,7 +469,7 @@ static bool backup_has_own_files(struct backup *backup)
         if (backup->shards[i].is_foreign) {
             backup->is_serial = true;
             return error_set(&backup->error,
-                "%s has sent the RDB file of another node, probably because they have the same dir "
+                "%s sent another node's RDB file, probably because both use the same dir "
                 "and dbfilename (repl-diskless-sync yes avoids that)",
                 backup->shards[i].source_name);
         }

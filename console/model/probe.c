@@ -128,7 +128,7 @@ static const char *probe_trouble(
     if (!probe_is_standalone(answer))
         return answer->error;
     return node_id_is_set(&probe->node->id)
-               ? "a server with cluster-enabled no answers at its address"
+               ? "a server that is not in cluster mode answers at its address"
                : "this server is not a cluster node (cluster-enabled no); slotctl import can copy "
                  "its keys into a cluster";
 }

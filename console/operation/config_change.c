@@ -419,11 +419,11 @@ static struct finding_text config_change_describe_evictions(
 static bool config_change_affects_sync(
     const struct model *model, int primary, const char *directive)
 {
-    static const char *const always[] = { "bind", "client-output-buffer-limit", "cluster-announce-",
-        "dbfilename", "dir", "dual-channel-", "masteruser", "port", "primaryuser", "protected-mode",
-        "rdb", "repl-", "tls-" };
-    for (size_t i = 0; i < sizeof always / sizeof *always; i++)
-        if (strncmp(directive, always[i], strlen(always[i])) == 0)
+    static const char *const prefixes[] = { "bind", "client-output-buffer-limit",
+        "cluster-announce-", "dbfilename", "dir", "dual-channel-", "masteruser", "port",
+        "primaryuser", "protected-mode", "rdb", "repl-", "tls-" };
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(directive, prefixes[i], strlen(prefixes[i])) == 0)
             return true;
     if (strcmp(directive, "maxclients") == 0)
         return recovery_is_shielded_by_maxclients(model, primary);
@@ -467,12 +467,12 @@ static struct finding_text config_change_describe_election(
         bool may_permit =
             strstr(directive, "-validity-factor") != NULL ||
             strcmp(directive, "cluster-node-timeout") == 0 ||
-            strstr(directive, "repl-ping-") == directive ||
+            bytes_start_with(bytes_of(directive), BYTES("repl-ping-")) ||
             (strstr(directive, "-no-failover") != NULL && strcasecmp(value, "no") == 0);
         if (may_permit && recovery_find(model, primary, i).copy != RECOVERY_FULL_COPY)
             text_print(text.text, sizeof text.text,
-                "%s may then be elected, although it lacks writes of its primary; see slotctl "
-                "check",
+                "%s may then be elected, although it lacks some of its primary's writes; "
+                "see slotctl check",
                 finding_node_name(model, i).text);
     }
     return text;

@@ -55,7 +55,7 @@ static bool plan_repair_set(
     json_decref(values);
     if (loss.text[0] != '\0')
         return error_set(
-            repair->error, "%s isn't set to %s: %s", directive, step->value, loss.text);
+            repair->error, "%s was not set to %s: %s", directive, step->value, loss.text);
     plan_note(repair->plan,
         "slotctl config undo reverts this; run CONFIG REWRITE to keep it after a restart");
     return true;
@@ -379,8 +379,7 @@ bool plan_repair_setting(const struct repair *repair)
         if (plan_repair_stops_clients(model, model->nodes[i], setting, value))
             return error_set(repair->error,
                 "most nodes have %s, but with that value %s could refuse commands that it accepts "
-                "now. "
-                "Choose a value for all nodes: slotctl config set %s VALUE",
+                "now. Choose a value for all nodes: slotctl config set %s VALUE",
                 value, finding_node_name(model, i).text, name);
         plan_add_node(repair->plan, model, i);
     }

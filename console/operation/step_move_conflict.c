@@ -106,8 +106,8 @@ static void step_conflict_end(struct moving_slot *slot)
             step_node_name(operation, operation->move->source), select);
     else
         text_print(keep, sizeof keep,
-            ". After a restart or a failover, either value may be newer, so compare them; to keep "
-            "that of %s, %sDEL the key on %s",
+            ". After a restart or a failover, either value may be newer, so compare them. To keep "
+            "the one on %s, %sDEL the key on %s",
             step_node_name(operation, operation->move->target), select,
             step_node_name(operation, operation->move->source));
     if (slot->conflicts > NAMES_SHOWN)

@@ -147,7 +147,7 @@ static void step_parts_advise_check(struct operation *operation, int entry)
 }
 
 /* Once all slots have moved, there is nothing to resume. */
-static void step_parts_advise(struct operation *operation, int entry)
+static void step_parts_advise_next(struct operation *operation, int entry)
 {
     if (operation->slots_done == operation->slots_total)
         step_parts_advise_check(operation, entry);
@@ -158,7 +158,7 @@ static void step_parts_advise(struct operation *operation, int entry)
 /* All moves of the group have succeeded. */
 static void step_parts_end_restarted(struct operation *operation, const char *restart)
 {
-    step_parts_advise(operation, step_current(operation)->node);
+    step_parts_advise_next(operation, step_current(operation)->node);
     step_end(operation, OPERATION_FAILED, "%u of %u slots were moved%s%s", operation->slots_done,
         operation->slots_total, restart, step_parts_describe_evictions(operation).text);
 }
@@ -196,7 +196,8 @@ static void step_parts_end_cancelled(struct operation *operation, const char *re
     if (any_back)
         text_print(back_text, sizeof back_text, "%s rolled back %s", any_finished ? "," : ";",
             format_slots(&rolled_back).text);
-    step_parts_advise(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
+    step_parts_advise_next(
+        operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
     step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s%s",
         operation->slots_done, operation->slots_total, finished_text, back_text,
         step_parts_describe_unreached(
