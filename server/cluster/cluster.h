@@ -168,8 +168,8 @@ enum cluster_effect_kind {
     CLUSTER_EFFECT_SLOTS,   /* `slots` have another owner, or migrate or import now */
     CLUSTER_EFFECT_DELETE_KEYS, /* delete all keys of `slots`: another node owns them now */
     CLUSTER_EFFECT_EMPTY_DATA,  /* delete all keys (CLUSTER RESET of a replica) */
-    CLUSTER_EFFECT_FOLLOW,      /* become a replica of `node` at `address` (ip and port), which
-                                   has `data` */
+    CLUSTER_EFFECT_FOLLOW,      /* become a replica of `node`, which has `data`, at `address`
+                                   (ip and port; both are empty while one is unknown) */
     CLUSTER_EFFECT_LEAD,        /* become a primary with the data that is here */
     CLUSTER_EFFECT_PAUSE,       /* stop the writes of clients until `until`, then call
                                    cluster_writes_paused() */

@@ -370,11 +370,13 @@ void node_role_check(struct cluster *cluster)
         return;
     if (address.port == 0)
         address.port = primary->address.port != 0 ? primary->address.port : primary->other_port;
-    if (address.ip[0] == '\0' || address.port == 0)
-        return;
+    bool is_known = address.ip[0] != '\0' && address.port != 0;
     if (role->reported && node_id_equal(&role->primary, &primary->id) &&
-        address_equal(&role->address, &address) && role->data != PRIMARY_DATA_OTHER)
+        (!is_known ||
+            (address_equal(&role->address, &address) && role->data != PRIMARY_DATA_OTHER)))
         return;
+    if (!is_known)
+        address = (struct address){ 0 };
     effects_follow(&cluster->effects, &primary->id, &address, role->data);
     *role = (struct node_role){ .reported = true,
         .primary = primary->id,

@@ -282,7 +282,9 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     };
     primary_link_set_state(link->target.generation, REPLICATION_CONNECTING);
     enum end end = END_RETRY;
-    if (primary_socket_open(&link->socket, target->host, target->port, error))
+    if (strcmp(target->host, PRIMARY_HOST_UNKNOWN) == 0)
+        error_set(error, "its address is unknown");
+    else if (primary_socket_open(&link->socket, target->host, target->port, error))
         end = primary_link_sync(link, error);
     else if (strstr(error->text, strerror(ECONNREFUSED)))
         primary_check_note_stopped(link);

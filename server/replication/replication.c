@@ -206,22 +206,10 @@ bool replication_open(struct store *store, struct journal *the_journal, struct e
     return true;
 }
 
-/* Whether the cluster bus will follow a primary as soon as it has started. */
-static bool replication_will_follow(void)
-{
-    const struct cluster_view *view = current_view_hold();
-    const struct address *at = view && view->nodes[view->myself].primary != CLUSTER_NO_NODE
-                                   ? &view->nodes[view->nodes[view->myself].primary].address
-                                   : NULL;
-    bool will = at && at->ip[0] != '\0' && at->port != 0;
-    current_view_release(view);
-    return will;
-}
-
 void replication_data_loaded(void)
 {
-    if (replication_will_follow())
-        condition_set(CONDITION_REPLICA, true); /* until then, it would accept FLUSHALL */
+    if (replication_is_cluster_replica()) /* it would accept FLUSHALL until the bus has started */
+        condition_set(CONDITION_REPLICA, true);
     replicas_start();
 }
 

@@ -28,7 +28,7 @@ void replication_stop(void);
 /* For the cluster: makes this node a replica of `node` at host:port, or a primary. Once
  * replication_follow() has returned true, clients can no longer write; a thread does the rest.
  * Following the same primary again changes nothing, unless the node has given up following it. A
- * new primary keeps its data, under a new replication ID.
+ * new primary keeps its data, under a new replication ID. An empty host is not connected to.
  *
  * False: a script that has written is still running; call the function again soon. While a full
  * sync is being loaded into the store, the change is made when that is done; until then clients get

@@ -195,7 +195,8 @@ void role_follow_on_request(const char *host, int port)
 
 bool role_try_follow(const struct node_id *node, const char *host, int port, enum primary_data data)
 {
-    struct primary_target next = role_new_target(host, port, false, data);
+    struct primary_target next =
+        role_new_target(host[0] ? host : PRIMARY_HOST_UNKNOWN, port, false, data);
     next.node = *node;
     return role_request(&next, false);
 }

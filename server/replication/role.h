@@ -7,6 +7,8 @@
 
 /* The primary that this node follows. Each change gives it a new generation: work that was begun
  * for an older generation is no longer wanted. */
+#define PRIMARY_HOST_UNKNOWN "?" /* the primary is flagged noaddr, so no connection is attempted */
+
 struct primary_target {
     char host[REPLICATION_HOST_MAX]; /* empty: this node is a primary */
     int port;

@@ -330,3 +330,26 @@ Test(last_copy_replica, restarted_replica_accepts_no_flush, CASE_TEST)
     }
     client_close(client);
 }
+
+/* Another node answers at the address of its primary, so its nodes.conf has no address for it. */
+Test(last_copy_replica, replica_of_a_primary_without_an_address_keeps_its_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_spawn(primary, "--appendonly no");
+    wait_until(20000, strstr(node_text(replica, "CLUSTER NODES"), "noaddr") != NULL);
+    node_stop(replica);
+    node_launch(replica);
+    cr_expect_not_null(strstr(node_try(replica, "FLUSHALL"), "READONLY"));
+    wait_until(20000, node_log_has(replica, "its address is unknown"));
+    cr_expect(node_has_role(replica, "slave"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, strcmp(node_try(replica, "SET new value"), "OK") == 0);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+}
