@@ -4,6 +4,7 @@
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
+#include "console/model/poll.h"
 #include <stdlib.h>
 
 enum { ADD_TO, JOIN_MS = 5000 };
@@ -49,6 +50,7 @@ int add_plan_nodes(struct cli *cli, const struct address *addresses, size_t coun
     struct model *model = cli_model(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
+    model_poll_ask_all_settings(model); /* the plan compares ACL users */
     for (size_t i = 0; i < count; i++)
         model_add_seed(model, &addresses[i]);
     if (!wait_until_nodes_have_started(cli, addresses, count, &error))

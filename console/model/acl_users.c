@@ -3,11 +3,12 @@
 #include "console/model/acl_users.h"
 
 #include "common/text.h"
+#include "common/words.h"
 #include "console/client/reply.h"
 #include "console/model/permission.h"
 #include <string.h>
 
-enum { USERS_BYTES_MAX = 64 * 1024, HASH_DIGITS = 2, DETAILS_MAX = 300 };
+enum { USERS_BYTES_MAX = 64 * 1024, HASH_DIGITS = 2, DETAILS_MAX = 300, NAMES_MAX = 100 };
 
 static void acl_users_write_line(struct bytes line, struct buffer *out)
 {
@@ -124,4 +125,22 @@ void acl_users_compare(struct bytes before, struct bytes after, acl_users_take *
     for (struct bytes rest = before; acl_users_next_user(&rest, &name, &old);)
         if (!acl_users_find(after, name, &rules))
             acl_users_report(name, "was deleted", old, BYTES(""), take, context);
+}
+
+void acl_users_write_missing(struct bytes users, struct bytes others, struct buffer *out)
+{
+    struct bytes name, rules;
+    size_t start = out->len;
+    if (users.len == 0 || others.len == 0 || users.data[0] == ' ' || others.data[0] == ' ')
+        return;
+    while (acl_users_next_user(&users, &name, &rules)) {
+        if (acl_users_find(others, name, &rules))
+            continue;
+        buffer_append_text(out, out->len > start ? ", " : "");
+        if (out->len - start > NAMES_MAX) {
+            buffer_append_text(out, "...");
+            return;
+        }
+        words_quote(out, (struct bytes){ name.data, name.len < NAMES_MAX ? name.len : NAMES_MAX });
+    }
 }

@@ -1,4 +1,4 @@
-/* The ACL users of a node as a recording keeps them, and how they differ between two moments. */
+/* The ACL users of a node as the model keeps them, and how they differ between nodes or moments. */
 #ifndef CONSOLE_MODEL_ACL_USERS_H
 #define CONSOLE_MODEL_ACL_USERS_H
 
@@ -17,5 +17,8 @@ typedef void acl_users_take(void *context, const char *what, const char *details
 /* Compares two such texts. There is no difference if either is empty. */
 void acl_users_compare(
     struct bytes before, struct bytes after, acl_users_take *take, void *context);
+/* Appends the names of the users that `users` has and `others` lacks, up to about 100 bytes
+ * of them. Appends nothing if either text has no users. */
+void acl_users_write_missing(struct bytes users, struct bytes others, struct buffer *out);
 
 #endif

@@ -317,7 +317,7 @@ struct model_node {
     struct model_history ops_history, latency_history; /* latency in ms */
     /* Owned; see setting_write_others. Empty unless there is a recording, or it was requested. */
     struct buffer other_settings;
-    struct buffer users;       /* owned; see acl_users_write. Empty unless there is a recording */
+    struct buffer users;       /* owned; see acl_users_write. Read with other_settings */
     struct model_probe *probe; /* its connection and timer; NULL: not polled */
 };
 

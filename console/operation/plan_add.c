@@ -1,5 +1,6 @@
 /* Plans for adding nodes. A new node meets one member of the cluster; the others learn of it by
  * gossip. */
+#include "console/model/acl_users.h"
 #include "console/model/capacity.h"
 #include "console/model/model.h"
 #include "console/model/replica_json.h"
@@ -160,6 +161,21 @@ static bool plan_add_check_imports(
     return true;
 }
 
+/* ACL users are not replicated. */
+static void plan_add_note_users(struct plan *plan, const struct model *model, int node, int member)
+{
+    struct buffer names = { 0 };
+    acl_users_write_missing(buffer_bytes(&model->nodes[member]->users),
+        buffer_bytes(&model->nodes[node]->users), &names);
+    if (names.len > 0)
+        plan_note(plan,
+            "warning: %s lacks ACL users that %s has (%.*s), so their clients can't log in there. "
+            "Create them first",
+            finding_node_name(model, node).text, finding_node_name(model, member).text,
+            (int)names.len, names.data);
+    buffer_free(&names);
+}
+
 static void plan_add_note_risks(
     struct plan *plan, const struct model *model, size_t count, int primary)
 {
@@ -223,6 +239,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
             plan_note(plan, "the function libraries of %s are copied", plan->nodes[peer].name);
         plan_note(plan, "a new primary has no slots; slotctl rebalance gives it its share");
     }
+    for (size_t i = 0; i < count; i++)
+        plan_add_note_users(plan, model, model_find_id(model, &plan->nodes[i].id), primary);
     plan_add_members(plan, model, false);
     return true;
 }

@@ -101,14 +101,25 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
 void plan_failover_note_followers(
     struct plan *plan, const struct model *model, int primary, int successor, int leaving)
 {
-    for (int n = 0; n < (int)model->node_count; n++)
-        if (n != leaving && plan_primary_of(model, n) == primary &&
-            !model_node_reads(model->nodes[n], model->nodes[successor]))
+    int64_t followers = 0,
+            least = setting_number(&model->nodes[successor]->settings, SETTING_MIN_REPLICAS, 0);
+    for (int n = 0; n < (int)model->node_count; n++) {
+        if (n == leaving || n == successor || plan_primary_of(model, n) != primary)
+            continue;
+        followers += model->nodes[n]->health <= MODEL_HIDDEN;
+        if (!model_node_reads(model->nodes[n], model->nodes[successor]))
             plan_note(plan,
                 "%s is %s, and may be unable to read data from %s: in that case it can't work as a "
                 "replica, and could later be elected without keys, so upgrade or remove it soon",
                 finding_node_name(model, n).text, model->nodes[n]->figures.version,
                 model->nodes[successor]->figures.version);
+    }
+    if (followers < least)
+        plan_note(plan,
+            "warning: %s will refuse writes, because min-replicas-to-write is %lld there, and it "
+            "will have %lld running replica%s",
+            finding_node_name(model, successor).text, (long long)least, (long long)followers,
+            followers == 1 ? "" : "s");
 }
 
 /* step_disk.c lets a failover proceed if such a primary has a replica, because it may be urgent. */

@@ -19,7 +19,8 @@ bool plan_failover_check_consent(
     const struct model *model, const struct plan *plan, struct error *error);
 
 /* Adds a note for each node of the primary's shard that may be unable to replicate from its
- * successor, except for `leaving`, which may be MODEL_NOBODY. All are indexes in the model. */
+ * successor, and one if too few of them are running for its min-replicas-to-write. `leaving` isn't
+ * considered, and may be MODEL_NOBODY. All are indexes in the model. */
 void plan_failover_note_followers(
     struct plan *plan, const struct model *model, int primary, int successor, int leaving);
 

@@ -408,6 +408,24 @@ Test(console_membership, plans_warn_of_a_node_that_saves_nothing, VARIANT_TEST)
     }
 }
 
+Test(console_membership, plans_warn_of_a_node_that_would_refuse_clients, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *old = cluster->nodes[0], *node = cluster_add_node(cluster, NULL);
+    int port = node_port(old);
+    const char *replace = scratch_printf("-p %d -n replace %d %s", port, port, node_address(node));
+    node_expect(node, "OK", "CONFIG SET min-replicas-to-write 1");
+    cr_expect(slotctl("%s", replace) == 0 && !slotctl_printed("warning"), "%s", slotctl_output);
+    node_expect(old, "OK", "ACL SETUSER app on nopass");
+    node_expect(node, "OK", "CONFIG SET min-replicas-to-write 2");
+    cr_expect_eq(slotctl("%s", replace), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("(app)") && slotctl_printed("will have 1 running replica"), "%s",
+        slotctl_output);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET min-replicas-to-write 2");
+    cr_expect_eq(slotctl("-p %d -n failover %d", port, port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("will refuse writes"), "%s", slotctl_output);
+}
+
 Test(console_membership, replace_warns_of_older_replicas_before_it_asks, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(3, 1, 1, "repl-diskless-sync-delay 0\n");
