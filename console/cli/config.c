@@ -10,6 +10,7 @@
 #include "console/client/read_only.h"
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
+#include "console/model/config_loss.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
@@ -340,8 +341,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     if (!config_change_check(request, &error))
         return cli_fail(cli, CLI_USAGE, "%s (--at NODE)", error.text);
     config_announce(cli, nodes, request);
-    struct finding_text loss =
-        config_change_describe_loss(cli->model, request->directive, request->to);
+    struct finding_text loss = config_loss_describe(cli->model, request->directive, request->to);
     if (loss.text[0] != '\0')
         cli_announce(cli, "warning: %s", loss.text);
     if (cli->options.dry_run)

@@ -8,7 +8,6 @@
 #include "common/address.h"
 #include "common/error.h"
 #include "common/node_id.h"
-#include "console/model/finding.h"
 #include <jansson.h>
 
 struct client;
@@ -42,10 +41,6 @@ struct config_request {
 /* Refuses one value for several nodes that have different ones on purpose, and one that gives a
  * node the address of another: neither could be reached any more. */
 bool config_change_check(const struct config_request *request, struct error *error);
-/* The warning for the confirmation if these values, as in a request, would make nodes evict keys,
- * or could let a replica synchronize or take over with a loss; otherwise empty. */
-struct finding_text config_change_describe_loss(
-    const struct model *model, const char *directive, const json_t *to);
 /* Starts; NULL: the change is refused, or the old values can't be kept. Nothing is changed then.
  * `done` is called once, from the loop; error: why the nodes have their old values, or one of them
  * doesn't, or why the record for undo is out of date; NULL: all is done. It may free the change. */

@@ -1,11 +1,11 @@
 /* Repairs that change a directive. Where nodes had the same value before, they have the same value
  * afterwards, if all of them can. */
 #include "console/model/capacity.h"
+#include "console/model/config_loss.h"
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
-#include "console/operation/config_change.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
 #include <stdio.h>
@@ -51,7 +51,7 @@ static bool plan_repair_set(
     json_t *values = json_object();
     for (size_t i = 0; i < repair->plan->node_count; i++)
         json_object_set_new(values, repair->plan->nodes[i].id.text, json_string(step->value));
-    struct finding_text loss = config_change_describe_loss(repair->model, directive, values);
+    struct finding_text loss = config_loss_describe(repair->model, directive, values);
     json_decref(values);
     if (loss.text[0] != '\0')
         return error_set(

@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
+#include "console/model/config_loss.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change.h"
@@ -191,7 +192,7 @@ static void view_config_set(struct tui *tui, void *context, int answer)
 static void view_config_warn(
     struct tui *tui, struct choice_dialog *dialog, const char *directive, const json_t *to)
 {
-    struct finding_text loss = config_change_describe_loss(tui->model, directive, to);
+    struct finding_text loss = config_loss_describe(tui->model, directive, to);
     if (loss.text[0] != '\0')
         choice_dialog_set_warning(dialog, "%s.", loss.text);
     if (config_change_note(directive) != NULL)

@@ -1,8 +1,8 @@
 /* Which promotions, resets and synchronizations the console refuses because they would lose keys.
  * No node runs. */
 #include "console/model/build.h"
+#include "console/model/config_loss.h"
 #include "console/model/recovery_text.h"
-#include "console/operation/config_change.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/choice.h"
 #include "tests/support/expect_plan.h"
@@ -704,7 +704,7 @@ static void expect_change_warning(
     int port, const char *directive, const char *value, const char *part)
 {
     json_t *to = json_pack("{s:s}", fake_cluster_id(port - 7001), value);
-    struct finding_text loss = config_change_describe_loss(model, directive, to);
+    struct finding_text loss = config_loss_describe(model, directive, to);
     cr_expect(
         part != NULL ? strstr(loss.text, part) != NULL : loss.text[0] == '\0', "%s", loss.text);
     json_decref(to);

@@ -1,0 +1,113 @@
+#include "console/model/config_loss.h"
+
+#include "common/text.h"
+#include "console/client/secret_words.h"
+#include "console/model/capacity.h"
+#include "console/model/format.h"
+#include "console/model/recovery.h"
+#include <string.h>
+
+static struct finding_text config_loss_describe_evictions(
+    const struct model *model, const char *directive, const json_t *to, bool promoted)
+{
+    struct finding_text text = { "" };
+    struct format size;
+    char others[40] = "";
+    int64_t bytes = 0;
+    int first = MODEL_NOBODY, count = 0;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->id.text));
+        int64_t own =
+            value != NULL ? capacity_to_evict_after_change(node, directive, value, promoted) : 0;
+        if (own == CAPACITY_UNKNOWN) {
+            text_print(text.text, sizeof text.text, "%s may evict keys: %s",
+                finding_node_name(model, i).text,
+                node->figures.loading ? "it is still loading its data"
+                                      : "its memory use isn't known");
+            return text;
+        }
+        if (own > 0 && count++ == 0)
+            first = i;
+        bytes += own;
+    }
+    if (count > 1)
+        text_print(others, sizeof others, " and %d other node%s", count - 1, count > 2 ? "s" : "");
+    if (count > 0)
+        text_print(text.text, sizeof text.text, "%s%s would evict up to %s of keys%s",
+            finding_node_name(model, first).text, others, format_bytes(&size, bytes),
+            promoted ? " after a failover" : ", which are lost");
+    return text;
+}
+
+/* Whether the present value may be what makes the replicas of this primary fail to synchronize. */
+static bool config_loss_affects_sync(const struct model *model, int primary, const char *directive)
+{
+    static const char *const prefixes[] = { "bind", "client-output-buffer-limit",
+        "cluster-announce-", "dbfilename", "dir", "dual-channel-", "masteruser", "port",
+        "primaryuser", "protected-mode", "rdb", "repl-", "tls-" };
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncmp(directive, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    if (strcmp(directive, "maxclients") == 0)
+        return recovery_is_shielded_by_maxclients(model, primary);
+    if (strcmp(directive, "save") == 0 || strcmp(directive, "stop-writes-on-bgsave-error") == 0 ||
+        strcmp(directive, "appendonly") == 0)
+        return model_node_has_disk_error(model->nodes[primary]); /* it answers MISCONF */
+    return secret_words_is_directive(directive);
+}
+
+/* A replica may still have the last copy only because it can't synchronize. */
+static struct finding_text config_loss_describe_sync(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (recovery_risks_sync(model, i) && config_loss_affects_sync(model, primary, directive) &&
+            (json_object_get(to, node->id.text) != NULL ||
+                json_object_get(to, node->primary.text) != NULL))
+            text_print(text.text, sizeof text.text,
+                "%s may then synchronize, which deletes any writes that its primary lacks; see "
+                "slotctl check",
+                finding_node_name(model, i).text);
+    }
+    return text;
+}
+
+/* These directives may be all that keeps an outdated replica from replacing a lost primary. */
+static struct finding_text config_loss_describe_election(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->id.text));
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (value == NULL || primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
+            continue;
+        bool may_permit =
+            strstr(directive, "-validity-factor") != NULL ||
+            strcmp(directive, "cluster-node-timeout") == 0 ||
+            bytes_start_with(bytes_of(directive), BYTES("repl-ping-")) ||
+            (strstr(directive, "-no-failover") != NULL && strcasecmp(value, "no") == 0);
+        if (may_permit && recovery_find(model, primary, i).copy != RECOVERY_FULL_COPY)
+            text_print(text.text, sizeof text.text,
+                "%s may then be elected, although it lacks some of its primary's writes; "
+                "see slotctl check",
+                finding_node_name(model, i).text);
+    }
+    return text;
+}
+
+struct finding_text config_loss_describe(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = config_loss_describe_sync(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_loss_describe_election(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_loss_describe_evictions(model, directive, to, false);
+    return text.text[0] != '\0' ? text : config_loss_describe_evictions(model, directive, to, true);
+}
