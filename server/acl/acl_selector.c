@@ -3,6 +3,7 @@
 #include "server/acl/acl_selector.h"
 
 #include "common/memory.h"
+#include "common/text.h"
 #include "server/acl/acl_databases.h"
 #include "server/config/config.h"
 #include "server/request/category.h"
@@ -297,8 +298,7 @@ static void acl_selector_note_rule(struct acl_selector *selector, struct bytes r
     }
     rules->count = kept;
     acl_patterns_add(rules, 0, rule);
-    for (char *c = rules->items[kept].text; *c; c++)
-        *c = (char)tolower((unsigned char)*c);
+    text_to_lower(rules->items[kept].text);
 }
 
 /* ---- Keys and channels ---- */
