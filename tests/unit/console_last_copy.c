@@ -49,6 +49,20 @@ Test(console_last_copy, a_connection_to_a_restarted_primary_protects_no_keys)
     cr_expect(strstr(advice, "run SAVE on 7005") && !strstr(advice, "take over"), "%s", advice);
 }
 
+/* MISCONF may be all that keeps the replica from synchronizing, and a backup would end it. */
+Test(console_last_copy, a_replica_is_saved_before_a_primary_that_cannot_save)
+{
+    static const char info[] = "master_replid:new\r\nuptime_in_seconds:15\r\n"
+                               "rdb_last_bgsave_status:%s\r\ndb0:keys=2,expires=0\r\n";
+    outage_set_replica(model, 307, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    for (int fails = 0; fails <= 1; fails++) {
+        fake_cluster_say(model, 7001, scratch_printf(info, fails ? "err" : "ok"));
+        fake_cluster_update(model);
+        const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+        cr_expect_eq(strstr(advice, "first run SAVE on 7005") != NULL, fails, "%s", advice);
+    }
+}
+
 /* The sync may be failing again and again, for example because a disk is full. */
 Test(console_last_copy, a_last_copy_counts_until_its_sync_has_replaced_it)
 {

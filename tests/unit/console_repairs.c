@@ -1043,3 +1043,31 @@ Test(console_repairs, a_common_value_is_not_set_if_clients_would_be_refused)
         cr_expect_eq(plan_repair_is_possible(model, differ, NULL, &error), replicas == 1);
     }
 }
+
+Test(console_repairs, a_common_value_is_not_set_on_a_node_whose_state_conflicts_with_it)
+{
+    static const struct {
+        const char *name, *common, *own, *conflict; /* conflict: in the node's INFO */
+    } rows[] = { { "stop-writes-on-bgsave-error", "yes", "no", "rdb_last_bgsave_status:err\r\n" },
+        { "maxmemory-policy", "noeviction", "allkeys-lru",
+            "used_memory:990000000\r\nmaxmemory:1000000000\r\n" },
+        { "maxmemory", "1000000000", "900000000", "used_memory:800000000\r\n" } };
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+        for (int conflicts = 0; conflicts <= 1; conflicts++) {
+            for (int port = 7001; port <= 7005; port++) {
+                struct model_node *node = model->nodes[fake_cluster_find(model, port)];
+                node->settings = (struct model_settings){ 0 };
+                setting_keep(&node->settings, bytes_of(rows[r].name),
+                    bytes_of(port == 7002 ? rows[r].own : rows[r].common));
+            }
+            fake_cluster_say(model, 7002,
+                conflicts ? rows[r].conflict : "used_memory:1000\r\nmaxmemory:900000000\r\n");
+            fake_cluster_update(model);
+            const struct finding *differ = fake_cluster_finding(model, "settings-differ");
+            cr_expect_eq(
+                plan_repair_is_possible(model, differ, NULL, &error), !conflicts, "row %zu", r);
+        }
+    }
+}
