@@ -20,6 +20,7 @@
 #include "console/client/client.h"
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/operation/members.h"
@@ -276,9 +277,13 @@ static bool backup_choose(struct backup *backup)
     for (size_t i = 0; i < model->shard_count; i++)
         if (model->shards[i].slot_count > 0 && model->shards[i].primary != MODEL_NOBODY)
             backup_add_shard(backup, model, (int)i);
-    for (size_t i = 0; i < backup->count; i++)
+    for (size_t i = 0; i < backup->count; i++) {
         if (!backup_check_source(&backup->shards[i]))
             return false;
+        int source = model_find_id(model, &backup->shards[i].source);
+        if (source != MODEL_NOBODY && !guard_check_snapshot(model, source, &backup->error))
+            return false;
+    }
     return backup->count > 0 || error_set(&backup->error, "no node in the cluster has slots");
 }
 

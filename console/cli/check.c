@@ -6,6 +6,7 @@
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/model/verdict.h"
+#include "console/operation/last_seen.h"
 #include <string.h>
 
 enum { CHECK_HOT_KEYS, CHECK_QUIET, CHECK_DISMISS };
@@ -63,6 +64,10 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = cli_find_all(cli, hot_keys, quiet);
     if (model == NULL)
         return CLI_NO_CONNECTION;
+    if (arguments->values[CHECK_DISMISS] != NULL && !last_seen_update(model, true))
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was dismissed, because slotctl can't write to its state directory "
+            "($XDG_STATE_HOME/slotctl or ~/.local/state/slotctl)");
     cli_findings_confirm(cli);
     bool silent = quiet && !(hot_keys && check_has_load_to_report(model));
     int code = cli_findings_exit(cli, silent);

@@ -4,6 +4,7 @@
 #include "console/client/secret_words.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/recovery.h"
 #include <string.h>
 
@@ -101,12 +102,37 @@ static struct finding_text config_loss_describe_election(
     return text;
 }
 
+/* A node that has lost keys may still have them in the file that it didn't load. */
+static struct finding_text config_loss_describe_files(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    struct error error;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->id.text));
+        if (value == NULL || !node->has_lost_keys)
+            continue;
+        if ((strcmp(directive, "appendonly") == 0 && strcasecmp(value, "yes") == 0 &&
+                !model_node_is_slotd(node) && model_node_saving(node) != MODEL_SAVES_AOF) ||
+            (strcmp(directive, "save") == 0 && value[0] != '\0' &&
+                !guard_check_save(model, i, &error)))
+            text_print(text.text, sizeof text.text,
+                "%s has lost keys, and would replace an older file that may still have them; copy "
+                "its files first",
+                finding_node_name(model, i).text);
+    }
+    return text;
+}
+
 struct finding_text config_loss_describe(
     const struct model *model, const char *directive, const json_t *to)
 {
     struct finding_text text = config_loss_describe_sync(model, directive, to);
     if (text.text[0] == '\0')
         text = config_loss_describe_election(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_loss_describe_files(model, directive, to);
     if (text.text[0] == '\0')
         text = config_loss_describe_evictions(model, directive, to, false);
     return text.text[0] != '\0' ? text : config_loss_describe_evictions(model, directive, to, true);

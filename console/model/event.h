@@ -3,6 +3,7 @@
 #ifndef CONSOLE_MODEL_EVENT_H
 #define CONSOLE_MODEL_EVENT_H
 
+#include "common/node_id.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -32,6 +33,7 @@ struct model_event {
     enum model_event_kind kind;
     enum model_severity severity;
     const char *finding; /* the name of its row in the table of findings; NULL: not a finding */
+    struct node_id node; /* of a loss: the primary that lacks the keys */
     char text[MODEL_EVENT_TEXT];
 };
 

@@ -238,6 +238,11 @@ static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     struct format keys;
+    const char *caution = ""; /* the advised command changes all nodes */
+    for (size_t i = 0; i < model->node_count; i++)
+        if (finding_has_figures(model->nodes[i]) && !model_node_is_slotd(model->nodes[i]))
+            caution = "first copy any old append-only files of all Redis and Valkey nodes, because "
+                      "this command deletes them: ";
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         bool is_uncertain = node->figures.aof == MODEL_AOF_UNCERTAIN &&
@@ -253,10 +258,6 @@ static void findings_find_unsaved(
             is_uncertain ? "RDB snapshots are disabled, and the append-only file may be incomplete"
             : is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
                             : "both RDB snapshots and the append-only file are disabled");
-        const char *caution = model_node_is_slotd(node)
-                                  ? ""
-                                  : "if its directory has an old append-only file, copy it first, "
-                                    "because this command deletes it: ";
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
         else if (node->figures.lacks_config_file)

@@ -10,6 +10,28 @@
 #include "console/model/replica_json.h"
 #include <string.h>
 
+/* --- keys in a file that wasn't loaded --- */
+
+bool guard_check_save(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    return !node->has_lost_keys || node->replica || !finding_has_figures(node) ||
+           model_node_saving(node) != MODEL_SAVES_AOF || recovery_has_rdb(node) ||
+           error_set(error,
+               "%s has lost keys, and has loaded its append-only file, so its RDB file may still "
+               "have them. This could overwrite that file: copy it, if there is one, and then run "
+               "slotctl check --dismiss",
+               finding_node_name(model, index).text);
+}
+
+bool guard_check_snapshot(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    return model_node_is_slotd(node) ||
+           strcmp(node->settings.values[SETTING_DISKLESS_SYNC], "yes") == 0 ||
+           guard_check_save(model, index, error);
+}
+
 /* --- keys in the slots of others --- */
 
 static bool guard_fail_open(const struct model *model, int node, unsigned slot, struct error *error)
@@ -78,7 +100,8 @@ static bool guard_check_retire(const struct model *model, int node, struct error
             "%s is migrating or trimming slots, so its keys in slots that it doesn't own can't be "
             "counted: try again when that has ended",
             finding_node_name(model, node).text);
-    return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error);
+    return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error) &&
+           guard_check_save(model, node, error);
 }
 
 /* A Redis or Valkey target that takes its slot before it hears of the election deletes the keys. */
@@ -354,6 +377,7 @@ static bool guard_check_source(
     keeper = model_find_replica(model, primary, guard_has_surplus);
     return keeper != MODEL_NOBODY ? guard_fail_surplus(model, keeper, error)
                                   : guard_check_followers(model, primary, error) &&
+                                        guard_check_save(model, primary, error) &&
                                         guard_check_emptied(model, primary, leaving, error);
 }
 
@@ -705,9 +729,10 @@ bool guard_permits(
     if (request->action == GUARD_DISCARD)
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)
-        return guard_check_overwrite(model, request, error);
+        return guard_check_overwrite(model, request, error) && guard_check_save(model, peer, error);
     if (request->action == GUARD_FOLLOW)
-        return guard_check_follow(model, request, error);
+        return guard_check_follow(model, request, error) &&
+               guard_check_snapshot(model, peer, error);
     if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&

@@ -53,4 +53,10 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
  * primary lacks. guard_permits includes this. */
 bool guard_check_followers(const struct model *model, int primary, struct error *error);
 
+/* Whether the node may write its RDB file. It may not while that file may have keys that the node
+ * has lost (has_lost_keys). guard_permits includes this. */
+bool guard_check_save(const struct model *model, int node, struct error *error);
+/* The same for a full sync from the node, in which Redis and Valkey may write that file. */
+bool guard_check_snapshot(const struct model *model, int node, struct error *error);
+
 #endif

@@ -49,12 +49,13 @@ static struct model_shard_keys *lost_keys_of(struct model *model, unsigned numbe
     return &model->shard_keys[number];
 }
 
-struct model_event lost_keys_event(int64_t wall, bool certain)
+struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain)
 {
     return (struct model_event){ .wall = wall,
         .kind = MODEL_EVENT_KEYS_LOST,
         .severity = certain ? MODEL_BAD : MODEL_NEUTRAL,
-        .finding = "keys-lost" };
+        .finding = "keys-lost",
+        .node = *primary };
 }
 
 /* For a primary that has restarted. The number of keys may be the same, as with streams. */
@@ -66,7 +67,7 @@ static bool lost_keys_find_rollback(const struct model *model, int primary,
     struct format size;
     if (bytes == 0)
         return false;
-    *loss = lost_keys_event(wall, true);
+    *loss = lost_keys_event(&node->id, wall, true);
     text_print(loss->text, sizeof loss->text,
         "shard %s has lost at least %s of writes: %s was restarted with an older RDB file",
         model->shards[node->shard].letter, format_bytes(&size, bytes),
@@ -131,7 +132,7 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     had->missing = 0;
     if (!certain && seen->keys - lost_keys_count_plausible(had, primary) - kept <= few)
         return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, &had->loss);
-    had->loss = lost_keys_event(wall, certain);
+    had->loss = lost_keys_event(&primary->id, wall, certain);
     had->missing = seen->keys - kept;
     return true;
 }
@@ -473,7 +474,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
                                         : ", unless they had expired or been deleted";
-    *loss = lost_keys_event(model->merged_wall, certain);
+    *loss = lost_keys_event(&node->id, model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
         format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),

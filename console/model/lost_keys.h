@@ -31,7 +31,7 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
-struct model_event lost_keys_event(int64_t wall, bool certain);
+struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
 /* Dismisses all losses so far. */
 void lost_keys_dismiss(struct model *model, int64_t wall);
 

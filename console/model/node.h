@@ -296,7 +296,8 @@ struct model_node {
         int64_t at;     /* client_now() */
         bool trusted;   /* see peer_console.h; only then is changed_at set */
     } announcer;
-    unsigned refused; /* commands that the user may not run, see permission.h */
+    bool has_lost_keys; /* a loss that nobody has dismissed names it; see last_seen_update */
+    unsigned refused;   /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */
     int64_t rated_at;        /* client_now() */

@@ -32,6 +32,7 @@ static const char *const setting_names[] = {
     [SETTING_REPLICA_IGNORES_MAXMEMORY] = "replica-ignore-maxmemory",
     [SETTING_SERVE_STALE] = "replica-serve-stale-data",
     [SETTING_PING_PERIOD] = "repl-ping-replica-period",
+    [SETTING_DISKLESS_SYNC] = "repl-diskless-sync",
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_DIR] = "dir",
     [SETTING_RDB_FILE] = "dbfilename",

@@ -166,7 +166,11 @@ static void last_seen_gather_losses(
             int certain;
             if (json_unpack(json, "{s:I,s:b,s:s}", "at", &at, "certain", &certain, "text", &text))
                 continue;
-            struct model_event loss = lost_keys_event(at, certain);
+            struct node_id node = { "" };
+            const char *id = json_string_value(json_object_get(json, "node"));
+            if (id != NULL)
+                node_id_parse(bytes_of(id), &node);
+            struct model_event loss = lost_keys_event(&node, at, certain);
             text_print(loss.text, sizeof loss.text, "%s", text);
             last_seen_add_loss(losses, &loss);
         }
@@ -184,14 +188,25 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
         json_array_append_new(
-            list, json_pack("{s:I,s:b,s:s}", "at", (json_int_t)loss->wall, "certain",
-                      loss->severity == MODEL_BAD, "text", loss->text));
+            list, json_pack("{s:I,s:b,s:s,s:s}", "at", (json_int_t)loss->wall, "certain",
+                      loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text));
     }
     bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
                    json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
     json_object_set_new(entry, "losses", list);
     json_object_set_new(entry, "dismissed", json_integer(losses->dismissed));
     return changed;
+}
+
+static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        model->nodes[i]->has_lost_keys = false;
+    for (unsigned i = 0; i < losses->count; i++) {
+        int node = model_find_id(model, &losses->events[i].node);
+        if (node != MODEL_NOBODY && node_id_is_set(&losses->events[i].node))
+            model->nodes[node]->has_lost_keys = true;
+    }
 }
 
 /* Another console may have found or dismissed some. */
@@ -268,7 +283,7 @@ static json_t *last_seen_entry(json_t *all, const struct model_node *node)
     return json_object_set_new(all, node->id.text, entry) == 0 ? entry : NULL;
 }
 
-void last_seen_update(struct model *model, bool reports)
+bool last_seen_update(struct model *model, bool reports)
 {
     struct last_seen_losses losses;
     struct model_event loss;
@@ -302,10 +317,11 @@ void last_seen_update(struct model *model, bool reports)
     changed |= last_seen_keep_cluster(all, model);
     while (json_object_size(all) > NODES_KEPT)
         json_object_del(all, json_object_iter_key(json_object_iter(all)));
-    if (changed && lock >= 0)
-        state_file_write(last_seen_file, all, &error);
+    bool is_saved = !changed || (lock >= 0 && state_file_write(last_seen_file, all, &error));
     state_file_unlock(lock);
     json_decref(all);
+    last_seen_mark_nodes(model, &losses);
     if (reports)
         last_seen_report(&model->log, &losses);
+    return is_saved;
 }

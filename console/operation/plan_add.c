@@ -2,6 +2,7 @@
  * gossip. */
 #include "console/model/acl_users.h"
 #include "console/model/capacity.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
@@ -202,7 +203,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     int primary = to != MODEL_NOBODY ? plan_add_find_primary(model, to)
                                      : plan_add_choose_entry(model, nodes, count);
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
-    if (!plan_add_check_primary(model, primary, error))
+    if (!plan_add_check_primary(model, primary, error) ||
+        (to != MODEL_NOBODY && !guard_check_snapshot(model, primary, error)))
         return false;
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++)
         if (!plan_add_check_json(model, &nodes[i], primary, error) ||

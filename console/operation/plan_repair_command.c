@@ -1,5 +1,6 @@
 /* Repairs that are a command to the node with the problem. */
 #include "console/model/findings.h"
+#include "console/model/guard.h"
 #include "console/model/majority.h"
 #include "console/model/recovery.h"
 #include "console/operation/plan_build.h"
@@ -50,6 +51,8 @@ bool plan_repair_save(const struct repair *repair)
             "a replica has the last copy of this shard's keys. A save could "
             "overwrite an older file that has them, too, or allow the sync that "
             "deletes them: first follow the advice for last-copy");
+    if (node != MODEL_NOBODY && !guard_check_save(repair->model, node, repair->error))
+        return false;
     if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);

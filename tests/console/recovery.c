@@ -714,3 +714,31 @@ Test(
     cr_expect_eq(slotctl("-p %d --yes config set timeout 77", port), 1, "%s", slotctl_output);
     node_expect(other, "[timeout, 0]", "CONFIG GET timeout");
 }
+
+/* Redis loads only the append-only file, even if that is gone. */
+Test(console_recovery, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dismissed, CASE_TEST)
+{
+    cluster = cluster_start_mixed(03, 2, 0, "appendonly yes\nrepl-diskless-sync no\n");
+    struct node *node = cluster->nodes[0];
+    int port = node_port(node);
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(node, "OK", "SAVE");
+    long size = file_size(node_path(node, "dump.rdb"));
+    slotctl("-p %d status", port);
+    node_kill(node);
+    cr_assert_eq(shell_run(5000, NULL, "rm -r %s", node_path(node, "appendonlydir")), 0);
+    node_launch(node);
+    cluster_wait_ok(cluster, 20000);
+    struct node *spare = cluster_add_node(cluster, NULL);
+    const char *commands[] = { scratch_printf("backup %s", scratch_path("backup")),
+        scratch_printf("add %s --to %d", node_address(spare), port),
+        scratch_printf("replace %d %s", port, node_address(spare)),
+        scratch_printf("rebalance --weight %d=0", port), "config set save '1 0'" };
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
+                      slotctl_printed("may still have them"),
+            "%s: %s", commands[i], slotctl_output);
+    cr_expect_eq(file_size(node_path(node, "dump.rdb")), size);
+    slotctl("-p %d check --dismiss", port);
+    cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
+}
