@@ -198,7 +198,7 @@ int64_t capacity_to_evict_after_change(
 /* --- databases --- */
 
 /* Servers without the directive have one database in a cluster. */
-static int64_t capacity_count_databases(const struct model_node *node)
+int64_t capacity_count_databases(const struct model_node *node)
 {
     const char *version = node->figures.version;
     bool has_one = strncmp(version, "redis ", 6) == 0 || strncmp(version, "valkey 7.", 9) == 0 ||

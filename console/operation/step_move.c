@@ -270,13 +270,6 @@ static void step_move_on_timer(evutil_socket_t fd, short what, void *context)
         slot->next(slot);
 }
 
-/* Redis has only one database in a cluster, and refuses this. */
-static void step_move_on_selected(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    operation->move->databases = reply_is_ok(reply) || reply_error_is(reply, "NOPERM");
-}
-
 /* Whether an earlier step has moved some of the same slots, or others to the source. */
 static bool step_move_follows_arrival(
     const struct operation *operation, const struct plan_step *step)
@@ -302,7 +295,6 @@ static void step_move_wait_for_gossip(struct operation *operation)
 
 void step_move(struct operation *operation)
 {
-    static const struct bytes select[] = { { "SELECT", 6 }, { "1", 1 } };
     const struct plan_step *step = step_current(operation);
     struct step_move *move = operation->move = memory_alloc_zeroed(1, sizeof *move);
     move->source = step->peer;
@@ -314,7 +306,5 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
-    step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, STEP_TRIES, 0,
-        step_move_on_selected, NULL, select, 2);
     step_libraries_copy(operation, step_move_wait_for_gossip);
 }

@@ -2,6 +2,7 @@
  * their connection has selected, and a node that loses a slot deletes the keys of all. So the keys
  * of a slot move from one database after the other, before the slot gets its new owner. */
 #include "console/client/reply.h"
+#include "console/model/capacity.h"
 #include "console/operation/step_move.h"
 #include <stdio.h>
 
@@ -62,6 +63,14 @@ static void step_database_on_keyspace(
     step_database_continue(slot);
 }
 
+static bool step_database_may_have_others(const struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    int index = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
+    return index == MODEL_NOBODY || capacity_count_databases(model->nodes[index]) > 1 ||
+           model_node_has_databases(model->nodes[index]);
+}
+
 /* A migrating slot gets no new keys, so it is enough to list the databases once, and to look once
  * in each. */
 void step_move_next_database(struct moving_slot *slot)
@@ -70,7 +79,7 @@ void step_move_next_database(struct moving_slot *slot)
     int source = slot->operation->move->source;
     if (slot->database != 0)
         step_database_continue(slot);
-    else if (slot->operation->move->databases)
+    else if (step_database_may_have_others(slot->operation))
         step_ask(slot->operation, source, STEP_TRIES, LIMIT_MS, step_database_on_keyspace, slot,
             argv, 2);
     else

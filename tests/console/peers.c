@@ -371,6 +371,28 @@ static void reshard_moves_all_databases(void)
 
 TEST_WITH_VALKEY(reshard_moves_all_databases)
 
+/* The second source accepts no connections when its turn comes. */
+Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
+{
+    cluster = cluster_start(3, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[1], *target = cluster->nodes[2];
+    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    int64_t slot = node_integer(source, "CLUSTER KEYSLOT c");
+    int status;
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET c value");
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0,%d --yes %s",
+                                          node_port(target), node_port(target), (int)slot, rate));
+    wait_until(60000, node_integer(target, "DBSIZE") > 0);
+    node_expect(source, "OK", "CONFIG SET maxclients 1");
+    wait_until(60000, node_info_number(source, "rejected_connections") >= 5);
+    node_expect(source, "OK", "CONFIG SET maxclients 100");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(target, "value", "GET c");
+}
+
 /* All keys are in database 3, and those of slot 0 at a node that doesn't own it. */
 static void all_databases_are_counted_repaired_and_shown(void)
 {
