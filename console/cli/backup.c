@@ -126,7 +126,7 @@ static int backup_choose_source(const struct backup *backup, const struct model 
                   replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
                   backup_has_caught_up(backup, replica) &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
-                  !replica->figures.has_rejected;
+                  !replica->figures.has_rejected && !model_node_may_misplace_keys(replica);
     return synced ? recovery.replica : primary;
 }
 
