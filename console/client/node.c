@@ -53,6 +53,11 @@ size_t client_node_pending(const struct client_node *node)
     return node->queued;
 }
 
+unsigned client_node_count_closed(const struct client_node *node)
+{
+    return node->closed;
+}
+
 int64_t client_node_certificate_end(const struct client_node *node)
 {
     return node->certificate_end;

@@ -74,6 +74,8 @@ unsigned client_node_database(const struct client_node *node);
 /* Closes the connection. All requests fail with the address, followed by `why`. */
 void client_node_abort(struct client_node *node, const char *why);
 size_t client_node_pending(const struct client_node *node); /* requests without an answer */
+/* How many connections have ended or failed. Their state, such as a name, is gone. */
+unsigned client_node_count_closed(const struct client_node *node);
 /* When the certificate that the node presented expires, in seconds since 1970; 0: it presented
  * none. */
 int64_t client_node_certificate_end(const struct client_node *node);

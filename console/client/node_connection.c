@@ -109,6 +109,7 @@ void node_close(struct client_node *node)
     node->unanswered_bytes = 0;
     node->answered = node->held = false;
     node->has_lost_name = node->is_named;
+    node->closed++;
     node->state = IDLE;
 }
 

@@ -39,6 +39,7 @@ struct client_node {
     bool held;                    /* unsent requests are held back, because one is `alone` */
     bool once, ended;             /* see client_node_connect_once; a connection has ended */
     unsigned database;            /* see client_node_select */
+    unsigned closed;              /* see client_node_count_closed */
     bool is_named, has_lost_name; /* see client_node_name; the connection has ended since */
     unsigned busy;                /* nested calls that may call back, see node_enter */
     bool dying;                   /* client_node_free was called */

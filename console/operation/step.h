@@ -222,6 +222,8 @@ void step_ask_words(struct operation *operation, int node, step_on_reply *on_rep
 /* For a command whose reply doesn't matter. */
 void step_ignore_reply(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
+/* See client_node_count_closed. */
+unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection);
 /* Drops all requests without an answer, and closes the connections. They open again when they are
  * needed. Not from inside an answer. */
 void step_close(struct operation *operation);

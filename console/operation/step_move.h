@@ -82,15 +82,20 @@ struct move_crossing {
     bool open[2];        /* by end: a slot of others is open there, see enum crossing_end */
     char found[300];     /* by the current check; empty: nothing */
     bool sure;           /* another move is known to be running there */
+    bool is_port_closed; /* the current check has found one end down */
     bool target_hangs;   /* the current check has waited for it in vain */
     uint64_t seen, last; /* slots opened by others, in this check and in the previous one */
     uint64_t stale;      /* the same for slots whose move was abandoned */
     int64_t changed_at;  /* when `last` changed */
     bool told;
     uint64_t source_epoch; /* as the target last reported it; 0: it hasn't yet */
-    bool has_new_epoch;    /* that has changed since the last check that found nothing */
-    int64_t clear_at;      /* start of a check that found nothing; 0: never */
-    int64_t since;         /* of the wait; 0: there is none */
+    bool is_distrusted;    /* since the last check that found nothing; see step_crossing_distrust */
+    bool has_listed;       /* the current check began after that, so it reads CLIENT LIST */
+    char error[200];       /* why the current check is incomplete, and where; empty: it isn't */
+    int error_at;
+    unsigned incomplete; /* checks in a row */
+    int64_t clear_at;    /* start of a check that found nothing; 0: never */
+    int64_t since;       /* of the wait; 0: there is none */
     int64_t asked_at;
     struct event *timer;
 };
@@ -186,8 +191,7 @@ struct step_move {
     struct plan_method method;
     bool is_checked;              /* a batch has passed the checks of step_move_checks.c */
     struct slot_set with_streams; /* they were taken out of batches, and move last */
-    bool databases;               /* the source may have databases other than 0 */
-    bool selects;                 /* there were others, so the connections remember one */
+    bool selects;                 /* keys were in databases other than 0, so SELECT is sent */
     struct slot_set left;         /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];
     unsigned busy, migrating; /* slots that are moving, and MIGRATEs that run */
@@ -198,6 +202,8 @@ struct step_move {
     unsigned looks;           /* checks for other moves of the same slots */
     unsigned conflicts;       /* keys whose values differed at the target */
     int64_t named_at;         /* client_now() when the source was last told what moves; 0: never */
+    unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
+    unsigned name_losses;     /* these, plus closed connections, at named_at */
     struct move_replicas replicas;
     struct move_crossing crossing;
     struct move_count count;
@@ -273,8 +279,13 @@ void step_check_moved(struct operation *operation);
 /* Begins the step, unless another program is moving its slots right now: then the operation
  * fails. */
 void step_move_look_for_others(struct operation *operation);
-/* Lets others see that the slots are still moving. To be called at least every minute. */
+/* Lets others see that the slots are still moving. To be called at least every minute. A name
+ * that was lost is set again, and the next check for other moves is then a complete one. */
 void step_move_repeat_name(struct operation *operation);
+/* Whether others may have been unable to see the move since that was last called. */
+bool step_move_has_lost_name(struct operation *operation);
+/* Disregards the names that have been lost so far, because a node is down. */
+void step_move_give_up_name(struct operation *operation);
 /* Clears the connection name until step_move_repeat_name is called again. */
 void step_move_hide_name(struct operation *operation);
 
@@ -285,11 +296,13 @@ void step_move_hide_name(struct operation *operation);
 void step_crossing_begin(struct operation *operation);
 /* Does so again between two batches of an atomic move. */
 void step_crossing_repeat(struct operation *operation);
+/* Another move may have begun unseen: the result of the last check no longer counts. */
+void step_crossing_distrust(struct move_crossing *crossing);
 /* Calls `next` if that still holds; otherwise waits, or closes the slot and starts over. */
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
-/* Whether the source has a new config epoch in this view of the target, as after receiving a slot.
- * If so, the next step_crossing_pass checks again. */
-bool step_crossing_has_new_epoch(struct operation *operation, const struct model_view *view);
+/* Whether the source has a new config epoch in this view of the target, as after receiving a slot,
+ * or a name was lost. If so, the next step_crossing_pass checks again. */
+bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view);
 void step_crossing_free(struct move_crossing *crossing);
 
 /* --- step_move_replicas.c --- */

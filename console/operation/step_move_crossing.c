@@ -15,24 +15,33 @@
  * its own check earlier, and waited at a prompt, can still cause the loss of the slots that are
  * being closed.
  *
+ * A connection that is closed loses its name, so another slotctl can begin unseen. Then the names
+ * are set again, and the check is repeated before any slot gets its new owner. If both moves have
+ * open slots by then, the one with the older connection continues.
+ *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
  * for any other slotctl that moves slots of its nodes.
  *
  * An open slot whose move was interrupted is no reason to wait. A target that hangs ends the move:
  * it may be running a MIGRATE of another program. */
+#include "common/text.h"
 #include "console/client/client.h"
+#include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/permission.h"
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
 #include "console/operation/step_move_others.h"
+#include <errno.h>
 #include <event2/event.h>
 #include <event2/util.h>
 #include <stdio.h>
 
 enum {
     FRESH_MS = 250,      /* how long the result of a check is valid */
-    LOOK_AGAIN_MS = 500, /* while slots are open */
+    LOOK_AGAIN_MS = 500, /* while slots are open, or after an incomplete check */
+    RETRIES = 10,        /* of incomplete checks */
     REST_MS = 200,       /* at least; and at most this much more: */
     REST_MORE_MS = 1000,
     TELL_MS = 1500,           /* when the user is told of the wait */
@@ -100,8 +109,10 @@ static void step_crossing_is_clear(struct operation *operation)
     struct move_crossing *crossing = &operation->move->crossing;
     bool first = !crossing->entered, any_open = operation->move->busy > 0;
     crossing->entered = true;
-    crossing->resting = crossing->told = crossing->has_new_epoch = false;
+    crossing->resting = crossing->told = crossing->is_distrusted = false;
     crossing->since = crossing->changed_at = 0;
+    if (crossing->timer != NULL)
+        event_del(crossing->timer);
     if (any_open) {
         crossing->clear_at = crossing->asked_at;
         for (size_t i = 0; i < MOVE_SLOTS; i++)
@@ -205,15 +216,39 @@ static void step_crossing_is_found(struct operation *operation)
     }
 }
 
+static void step_crossing_is_incomplete(struct operation *operation)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    char text[300];
+    snprintf(text, sizeof text, "slotctl can't check %.40s for other moves: %s",
+        step_node_name(operation, crossing->error_at), crossing->error);
+    if (++crossing->incomplete <= RETRIES)
+        step_crossing_later(operation, LOOK_AGAIN_MS);
+    else
+        step_crossing_fail(operation, crossing->error_at, text);
+}
+
 static void step_crossing_answered(struct operation *operation)
 {
     struct move_crossing *crossing = &operation->move->crossing;
     if (--crossing->unanswered > 0)
         return;
+    bool is_outdated =
+        step_move_has_lost_name(operation) || crossing->is_distrusted != crossing->has_listed;
+    if (crossing->is_port_closed) /* otherwise the check would be repeated forever */
+        step_move_give_up_name(operation);
+    else if (is_outdated && crossing->error[0] == '\0') {
+        crossing->error_at = operation->move->source;
+        snprintf(crossing->error, sizeof crossing->error, "its connections keep being closed");
+    }
+    if (crossing->error[0] == '\0')
+        crossing->incomplete = 0;
     if (crossing->found[0] != '\0')
         step_crossing_is_found(operation);
     else if (crossing->target_hangs)
         step_crossing_fail(operation, operation->move->target, "the target doesn't answer");
+    else if (crossing->error[0] != '\0')
+        step_crossing_is_incomplete(operation);
     else
         step_crossing_is_clear(operation);
 }
@@ -231,13 +266,23 @@ static int64_t step_crossing_limit(const struct operation *operation, int node)
     return node == operation->move->source ? LIMIT_MS : step_move_request_ms(operation);
 }
 
-/* A target that refuses connections runs no MIGRATE, and fails the next command of the move. */
-static void step_crossing_note_silence(struct operation *operation, int node, redisReply *reply)
+/* A node that refuses connections runs no MIGRATE, and fails the next command of the move. */
+static void step_crossing_note_error(
+    struct operation *operation, int node, const redisReply *reply, const char *error)
 {
     struct move_crossing *crossing = &operation->move->crossing;
+    if (error == NULL || permission_is_denial(reply))
+        return;
     if (reply == NULL && node == operation->move->target &&
-        client_now() - crossing->asked_at >= step_crossing_limit(operation, node))
+        client_now() - crossing->asked_at >= step_crossing_limit(operation, node)) {
         crossing->target_hangs = true;
+    } else if (reply == NULL && strstr(error, strerror(ECONNREFUSED)) != NULL) {
+        crossing->is_port_closed = true;
+    } else {
+        crossing->error_at = node;
+        text_print(crossing->error, sizeof crossing->error, "%s",
+            reply == NULL ? client_reason(error) : error);
+    }
 }
 
 static void step_crossing_write_found(
@@ -305,6 +350,13 @@ static void step_crossing_ask_other_primaries(struct operation *operation)
     }
 }
 
+/* Whether it is another slotctl that moves slots to the source, or from the target. */
+static bool step_crossing_crosses(const struct other *other, enum crossing_end end)
+{
+    struct slot_set slots;
+    return end == CROSSING_SOURCE ? step_others_receives(other) : step_others_gives(other, &slots);
+}
+
 static void step_crossing_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -312,8 +364,7 @@ static void step_crossing_on_clients(
     enum crossing_end end = step_crossing_end_of(operation, node);
     struct bytes list;
     struct other other;
-    struct slot_set slots;
-    step_crossing_note_silence(operation, node, reply);
+    step_crossing_note_error(operation, node, reply, error);
     if (error != NULL || !reply_text(reply, &list)) {
         /* The user isn't permitted to see the list. */
         if (crossing->open[end])
@@ -322,9 +373,15 @@ static void step_crossing_on_clients(
             step_crossing_ask_other_primaries(operation);
         list = (struct bytes){ 0 };
     }
+    int64_t own_id =
+        crossing->begun && operation->move->busy > 0 ? step_others_find_own_id(list) : INT64_MAX;
+    bool is_first = false; /* of two moves that have begun */
+    for (struct bytes rest = list; step_others_next(&rest, &other);)
+        is_first |= step_crossing_crosses(&other, end) && other.id > own_id;
     while (step_others_next(&list, &other)) {
-        bool crosses = end == CROSSING_SOURCE ? step_others_receives(&other)
-                                              : step_others_gives(&other, &slots);
+        bool crosses = step_crossing_crosses(&other, end);
+        if (crosses ? other.id > own_id : is_first)
+            continue;
         if (crosses)
             step_crossing_write_found(operation, node, "connection name", other.name);
         else if (operation->move->method.commands == MIGRATION_REDIS &&
@@ -354,7 +411,7 @@ static void step_crossing_on_nodes(
     struct bytes text;
     struct model_view view = { 0 };
     struct error wrong;
-    step_crossing_note_silence(operation, node, reply);
+    step_crossing_note_error(operation, node, reply, error);
     crossing->open[end] = false;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         for (size_t i = 0; i < view.move_count; i++) {
@@ -366,8 +423,8 @@ static void step_crossing_on_nodes(
         }
         model_view_free(&view);
     }
-    if (!crossing->target_hangs && (crossing->open[end] || !crossing->begun ||
-                                       crossing->since != 0 || crossing->has_new_epoch))
+    if (!crossing->target_hangs &&
+        (crossing->open[end] || !crossing->begun || crossing->since != 0 || crossing->has_listed))
         step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_crossing_limit(operation, node), step_crossing_on_clients, NULL, list, 2);
     else
@@ -381,9 +438,11 @@ static void step_crossing_look(struct operation *operation)
     const int ends[] = { move->source, move->target };
     if (move->crossing.unanswered > 0)
         return;
+    step_move_repeat_name(operation);
     move->crossing.unanswered = 2;
-    move->crossing.found[0] = '\0';
-    move->crossing.sure = move->crossing.target_hangs = false;
+    move->crossing.has_listed = move->crossing.is_distrusted;
+    move->crossing.found[0] = move->crossing.error[0] = '\0';
+    move->crossing.sure = move->crossing.target_hangs = move->crossing.is_port_closed = false;
     move->crossing.seen = 0;
     move->crossing.asked_at = client_now();
     for (size_t i = 0; i < 2; i++)
@@ -402,23 +461,30 @@ void step_crossing_repeat(struct operation *operation)
     step_crossing_look(operation);
 }
 
-bool step_crossing_has_new_epoch(struct operation *operation, const struct model_view *view)
+void step_crossing_distrust(struct move_crossing *crossing)
+{
+    crossing->is_distrusted = true;
+    crossing->has_listed = false;
+    crossing->clear_at = 0;
+}
+
+bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view)
 {
     struct move_crossing *crossing = &operation->move->crossing;
     const struct model_view_line *line =
         model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
     uint64_t epoch = line != NULL ? line->node->config_epoch : crossing->source_epoch;
-    if (crossing->source_epoch != 0 && epoch > crossing->source_epoch) {
-        crossing->has_new_epoch = true;
-        crossing->clear_at = 0;
-    }
+    if (crossing->source_epoch != 0 && epoch > crossing->source_epoch)
+        step_crossing_distrust(crossing);
     crossing->source_epoch = epoch;
-    return crossing->has_new_epoch;
+    step_move_repeat_name(operation);
+    return crossing->is_distrusted;
 }
 
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot))
 {
     struct move_crossing *crossing = &slot->operation->move->crossing;
+    step_move_repeat_name(slot->operation);
     if (crossing->begun && client_now() - crossing->clear_at < FRESH_MS) {
         next(slot);
         return;

@@ -17,6 +17,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/permission.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/step_move.h"
 #include <ctype.h>
@@ -62,20 +63,49 @@ static void step_others_write_slots(const struct slot_set *slots, struct buffer 
     buffer_printf(name, "%u-%u", first, at);
 }
 
+static void step_others_on_named(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (operation->move != NULL && reply_is_error(reply) && !permission_is_denial(reply))
+        operation->move->name_refusals++; /* as with BUSY */
+}
+
 static void step_others_set_name(struct operation *operation, int node, const struct buffer *name)
 {
     struct bytes argv[] = { BYTES("CLIENT"), BYTES("SETNAME"), buffer_bytes(name) };
     step_ask_on(
-        operation, node, STEP_NAMED_CONNECTION, 1, LIMIT_MS, step_ignore_reply, NULL, argv, 3);
+        operation, node, STEP_NAMED_CONNECTION, 1, LIMIT_MS, step_others_on_named, NULL, argv, 3);
+}
+
+/* Changes whenever a name is lost, or couldn't be set. */
+static unsigned step_others_count_losses(struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    return move->name_refusals +
+           step_request_count_closed(operation, move->source, STEP_NAMED_CONNECTION) +
+           step_request_count_closed(operation, move->target, STEP_NAMED_CONNECTION);
+}
+
+bool step_move_has_lost_name(struct operation *operation)
+{
+    return step_others_count_losses(operation) != operation->move->name_losses;
+}
+
+void step_move_give_up_name(struct operation *operation)
+{
+    operation->move->name_losses = step_others_count_losses(operation);
 }
 
 void step_move_repeat_name(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct buffer name = { 0 };
-    if (client_now() - move->named_at < REPEAT_MS)
+    if (step_move_has_lost_name(operation))
+        step_crossing_distrust(&move->crossing);
+    else if (client_now() - move->named_at < REPEAT_MS)
         return;
     move->named_at = client_now();
+    move->name_losses = step_others_count_losses(operation);
     step_others_write_own_name(&name);
     size_t start = name.len;
     step_others_write_slots(step_current(operation)->slots, &name);
@@ -153,13 +183,28 @@ bool step_others_hands_over(const struct other *other)
     return other->idle < SILENT_S && bytes_is(other->name, STEP_OTHERS_HANDS_OVER);
 }
 
-bool step_others_is_foreign_move(const struct other *other)
+static bool step_others_is_own(const struct other *other)
 {
     struct buffer own = { 0 };
     step_others_write_own_name(&own);
     bool is_own = bytes_start_with(other->name, buffer_bytes(&own));
     buffer_free(&own);
-    return !is_own && other->idle < SILENT_S && step_others_role(other).len > 0;
+    return is_own;
+}
+
+int64_t step_others_find_own_id(struct bytes list)
+{
+    struct other other;
+    int64_t id = INT64_MAX;
+    while (step_others_next(&list, &other))
+        if (step_others_is_own(&other) && step_others_role(&other).len > 0)
+            id = other.id;
+    return id;
+}
+
+bool step_others_is_foreign_move(const struct other *other)
+{
+    return !step_others_is_own(other) && other->idle < SILENT_S && step_others_role(other).len > 0;
 }
 
 /* Whether the connection's name has any of these slots. */
@@ -172,13 +217,9 @@ static bool step_others_wants(const struct other *other, const struct slot_set *
 void step_move_others_note(struct plan *plan, const struct plan_step *step, struct bytes clients)
 {
     struct other other;
-    struct buffer own = { 0 };
     bool any = false;
-    step_others_write_own_name(&own);
     while (!any && step_others_next(&clients, &other))
-        any = step_others_wants(&other, step->slots) &&
-              !bytes_start_with(other.name, buffer_bytes(&own));
-    buffer_free(&own);
+        any = step_others_wants(&other, step->slots) && !step_others_is_own(&other);
     if (any)
         plan_note(plan,
             "another slotctl is moving the same slots from %s: %.*s, connected from %.*s. Wait "
@@ -200,23 +241,19 @@ static bool step_others_find(
     const struct operation *operation, struct bytes list, struct other *found)
 {
     const struct plan_step *step = step_current(operation);
-    struct buffer own = { 0 };
     struct bytes rest = list;
     struct other other;
     int64_t own_id = INT64_MAX;
     bool any = false;
-    step_others_write_own_name(&own);
     while (step_others_next(&rest, &other))
-        if (bytes_start_with(other.name, buffer_bytes(&own)) &&
-            step_others_wants(&other, step->slots))
+        if (step_others_is_own(&other) && step_others_wants(&other, step->slots))
             own_id = other.id;
     for (rest = list; !any && step_others_next(&rest, &other);) {
-        bool is_own = bytes_start_with(other.name, buffer_bytes(&own));
-        any = !is_own && ((step_others_wants(&other, step->slots) && other.id < own_id) ||
-                             (step->resumed && step_others_moves(&other, 1)));
+        any = !step_others_is_own(&other) &&
+              ((step_others_wants(&other, step->slots) && other.id < own_id) ||
+                  (step->resumed && step_others_moves(&other, 1)));
         *found = other;
     }
-    buffer_free(&own);
     return any;
 }
 

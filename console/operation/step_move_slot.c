@@ -667,7 +667,7 @@ static void step_slot_on_target_view(
     }
     step_roles_check_view(operation, &view);
     bool is_expected = step_slot_is_expected(slot, &view);
-    bool may_cross = step_crossing_has_new_epoch(operation, &view);
+    bool may_cross = step_crossing_must_repeat(operation, &view);
     model_view_free(&view);
     if (move->roles.replaced)
         step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");

@@ -45,6 +45,11 @@ static struct client_node *step_request_connection(
     return *connection;
 }
 
+unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection)
+{
+    return client_node_count_closed(step_request_connection(operation, node, connection));
+}
+
 static void step_request_free(struct step_request *request)
 {
     LIST_REMOVE(request, link);

@@ -171,6 +171,28 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* The other move has begun while this one had no connection, and so no name. */
+Test(console_at_once, a_move_checks_for_others_again_after_a_reconnection, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    int status;
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
+                                          node_port(a), node_port(b), rate));
+    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1:6000");
+    node_text(b, "CLIENT KILL TYPE normal");
+    wait_until(LIMIT_MS, slotctl_has_ended(pid) || strstr(file_read(output, NULL), "waiting: "));
+    cr_assert_not(slotctl_has_ended(pid), "%s", file_read(output, NULL));
+    cr_expect_not_null(strstr(node_text(b, "CLIENT LIST"), ":receives"));
+    cr_expect_not_null(strstr(node_text(b, "CLUSTER NODES"), "[0-<-"));
+    node_expect(b, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+    cr_expect_eq(node_integer(b, "DBSIZE"), SLOTCTL_BALLAST);
+}
+
 /* The other move hasn't opened its source yet, and its connections can't be seen. */
 Test(console_at_once, a_move_waits_while_a_third_node_imports_from_its_target, CASE_TEST)
 {
