@@ -3,6 +3,8 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include "console/cli/cli_nodes.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
 #include "console/model/format.h"
 #include <stdlib.h>
 
@@ -31,9 +33,12 @@ static bool cli_databases_are_there(struct cli *cli, uint64_t number)
     bool there = number <= DATABASE_MAX && cli_nodes_choose(cli, "", NULL, &nodes) == CLI_DONE;
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++)
-        there &= nodes.items[i].reply == NULL || nodes.items[i].error[0] == '\0';
+        there &= reply_is_temporary(nodes.items[i].reply) || nodes.items[i].error[0] == '\0';
     select[1] = BYTES("0"); /* these connections are shared */
     cli_nodes_ask(cli, &nodes, select, 2);
+    for (size_t i = 0; i < nodes.count; i++)
+        if (reply_error_is(nodes.items[i].reply, "BUSY"))
+            client_node_abort(cli_connection(cli, &nodes.items[i].address), "is running a script");
     cli_nodes_free(&nodes);
     return there;
 }

@@ -30,8 +30,11 @@ static void import_read_libraries(struct import *import, const struct address *s
     struct error error;
     redisReply *reply =
         client_node_ask(cli_connection_database(&import->reader, source, 0), argv, 3, 0, &error);
-    if (reply == NULL) {
+    if (reply_is_temporary(reply)) {
+        if (reply != NULL)
+            error_set(&error, "the source's functions can't be read: %.200s", reply->str);
         import_keep_failure(import, error.text);
+        freeReplyObject(reply);
         return;
     }
     if (reply_is_error(reply) && !import->functions_refused) /* the keys can still be copied */

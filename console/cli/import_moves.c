@@ -61,38 +61,60 @@ bool import_look_at_moves(struct import *import)
     return !same || !noticed;
 }
 
-/* The transaction keeps other clients' writes out. */
+enum { COUNT_TRIES = 3 };
+
+/* Returns the reply, which the caller frees. Sets *failed if it says nothing about the node. */
+static redisReply *import_ask_for_count(
+    struct client_node *connection, const struct bytes *argv, size_t argc, bool *failed)
+{
+    struct error error;
+    redisReply *reply = client_node_ask(connection, argv, argc, 0, &error);
+    *failed |= reply_is_temporary(reply);
+    return reply;
+}
+
+/* Returns -1 if a request has failed temporarily. The transaction keeps other clients' writes
+ * out. */
 static int64_t import_count_hidden_at(struct client_node *connection)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, multi = BYTES("MULTI"),
-                 exec = BYTES("EXEC"), info, version;
+    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, version;
     struct model_node node = { 0 };
     struct hidden_keys hidden;
-    struct error error;
-    redisReply *reply = client_node_ask(connection, argv, 2, 0, &error);
+    bool failed = false;
+    redisReply *reply = import_ask_for_count(connection, argv, 2, &failed);
     if (reply_text(reply, &info) && reply_field(info, "redis_version", &version))
         snprintf(node.figures.version, sizeof node.figures.version, "redis %.*s",
             BYTES_SHOWN(version, 16));
     freeReplyObject(reply);
     if (!model_node_may_hide_keys(&node))
-        return 0;
-    freeReplyObject(client_node_ask(connection, &multi, 1, 0, &error));
+        return failed ? -1 : 0;
+    freeReplyObject(import_ask_for_count(connection, &BYTES("MULTI"), 1, &failed));
     for (unsigned i = 0; i < HIDDEN_KEYS_REQUESTS; i++)
-        freeReplyObject(client_node_ask(
-            connection, hidden_keys_requests[i].argv, hidden_keys_requests[i].argc, 0, &error));
-    reply = client_node_ask(connection, &exec, 1, 0, &error);
+        freeReplyObject(import_ask_for_count(
+            connection, hidden_keys_requests[i].argv, hidden_keys_requests[i].argc, &failed));
+    reply = import_ask_for_count(connection, &BYTES("EXEC"), 1, &failed);
+    failed |= reply_is_error(reply) && strstr(reply->str, "BUSY") != NULL; /* in EXECABORT */
     for (unsigned i = 0;
          reply != NULL && reply->elements == HIDDEN_KEYS_REQUESTS && i < reply->elements; i++)
         hidden_keys_take(&hidden, i, reply->element[i], &node);
     freeReplyObject(reply);
-    return node.hidden_keys;
+    return failed ? -1 : node.hidden_keys;
 }
 
 int64_t import_count_hidden_keys(struct import *import)
 {
     int64_t keys = 0;
-    for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++)
-        keys += import_count_hidden_at(cli_connection(&import->reader, &import->sources[i]));
+    for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++) {
+        int64_t own = -1;
+        for (int tries = 0; tries < COUNT_TRIES && own < 0; tries++)
+            own = import_count_hidden_at(cli_connection(&import->reader, &import->sources[i]));
+        if (own < 0)
+            import_keep_failure(import,
+                "a primary of the source is busy or doesn't answer, so slotctl can't tell whether "
+                "it has keys in slots that it doesn't own");
+        else
+            keys += own;
+    }
     import->has_hidden |= keys > 0;
     return keys;
 }

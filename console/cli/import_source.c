@@ -137,11 +137,10 @@ static void import_check_replica(
     client_node_free(replica);
     address_format(address, at);
     if (reply_is_error(reply) || !reply_text(reply, &info)) {
-        if (lacks_json)
-            error_set(&import->caveat,
-                "replica %s did not answer INFO, so slotctl can't tell whether it has JSON "
-                "documents that its primary lacks; these would not be copied",
-                address);
+        error_set(&import->caveat,
+            "replica %s did not answer INFO, so slotctl can't tell whether it has keys%s that its "
+            "primary lacks; these would not be copied",
+            address, lacks_json ? " or JSON documents" : "");
     } else if (lacks_json && reply_field_number(info, "json_used", 0) != 0) {
         error_set(&error,
             "replica %s may have the only copy of JSON documents: its primary has no JSON "

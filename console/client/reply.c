@@ -22,6 +22,11 @@ bool reply_error_is(const redisReply *reply, const char *code)
            (reply->len == len || reply->str[len] == ' ');
 }
 
+bool reply_is_temporary(const redisReply *reply)
+{
+    return reply == NULL || reply_error_is(reply, "BUSY") || reply_error_is(reply, "LOADING");
+}
+
 struct bytes reply_bad_format_reason(struct bytes error)
 {
     static const char words[] = "Bad data format";

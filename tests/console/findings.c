@@ -888,5 +888,5 @@ Test(console_findings, a_replica_without_json_is_no_copy, VARIANT_TEST)
     cr_expect(slotctl_printed("the only copy of JSON documents"), "%s", slotctl_output);
     node_expect(primary, "OK", "ACL SETUSER default -info");
     cr_expect_eq(slotctl("-p %d --dry-run import %s", target, node_address(replica)), 0);
-    cr_expect(slotctl_printed("can't tell whether it has JSON"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("or JSON documents that its primary lacks"), "%s", slotctl_output);
 }
