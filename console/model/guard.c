@@ -15,8 +15,8 @@
 bool guard_check_save(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
-    return !node->has_lost_keys || node->replica || !finding_has_figures(node) ||
-           model_node_saving(node) != MODEL_SAVES_AOF || recovery_has_rdb(node) ||
+    return !node->has_lost_keys || model_node_is_lost(node) || node->figures.aof == MODEL_AOF_OFF ||
+           recovery_has_rdb(node) ||
            error_set(error,
                "%s has lost keys, and has loaded its append-only file, so its RDB file may still "
                "have them. This could overwrite that file: copy it, if there is one, and then run "
@@ -246,9 +246,21 @@ static bool guard_fail_sync(const struct model *model, int replica, struct error
         finding_node_name(model, guard_primary_of(model, replica)).text);
 }
 
+static bool guard_fail_unexamined(const struct model *model, int replica, struct error *error)
+{
+    return error_set(error,
+        "slotctl can't read INFO on replica %s, and can't confirm that it is connected to its "
+        "primary, so it may have the only copy of keys that this would delete. slotctl check shows "
+        "the cause; if nobody needs its keys, stop the replica first",
+        finding_node_name(model, replica).text);
+}
+
 bool guard_check_followers(const struct model *model, int primary, struct error *error)
 {
-    int keeper = model_find_replica(model, primary, recovery_may_have_more);
+    int keeper = model_find_replica(model, primary, recovery_is_unexamined);
+    if (keeper != MODEL_NOBODY)
+        return guard_fail_unexamined(model, keeper, error);
+    keeper = model_find_replica(model, primary, recovery_may_have_more);
     return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
 }
 
@@ -272,6 +284,8 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
         return guard_fail_surplus(model, node, error);
     if (!lost && recovery_risks_sync(model, node))
         return guard_fail_sync(model, node, error);
+    if (!lost && !model_node_is_lost(model->nodes[node]) && recovery_is_unexamined(model, node))
+        return guard_fail_unexamined(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -715,12 +729,26 @@ static bool guard_check_take_over(
     return guard_check_capacity(model, request, &recovery, error);
 }
 
+/* node may be MODEL_NOBODY. */
+static bool guard_check_polled(const struct model *model, int node, struct error *error)
+{
+    return node == MODEL_NOBODY || !model->nodes[node]->is_partly_known ||
+           model_node_is_lost(model->nodes[node]) ||
+           error_set(error,
+               "%s has answered only some of slotctl's requests, so its data isn't known: try "
+               "again",
+               finding_node_name(model, node).text);
+}
+
 bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
     int node = request->node, peer = request->peer;
-    if ((request->action == GUARD_DISCARD || request->action == GUARD_RETIRE) &&
-        recovery_is_isolated_with_writes(model, node))
+    bool has_peer = request->action != GUARD_DISCARD && request->action != GUARD_RETIRE;
+    if (!guard_check_polled(model, node, error) ||
+        (has_peer && request->action != GUARD_TAKE_OVER && !guard_check_polled(model, peer, error)))
+        return false;
+    if (!has_peer && recovery_is_isolated_with_writes(model, node))
         return error_set(error,
             "%s is cut off from its shard, but is still running and may have writes that the shard "
             "lacks. Save them as slotctl check advises, unless you don't need them, and then stop "

@@ -296,8 +296,9 @@ struct model_node {
         int64_t at;     /* client_now() */
         bool trusted;   /* see peer_console.h; only then is changed_at set */
     } announcer;
-    bool has_lost_keys; /* a loss that nobody has dismissed names it; see last_seen_update */
-    unsigned refused;   /* commands that the user may not run, see permission.h */
+    bool is_partly_known; /* it answers, but several polls in a row have ended halfway */
+    bool has_lost_keys;   /* a loss that nobody has dismissed names it; see last_seen_update */
+    unsigned refused;     /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */
     int64_t rated_at;        /* client_now() */

@@ -29,6 +29,7 @@ enum {
     INTERVAL_NODE_MS = 5, /* per node: at most 200 nodes are polled per second */
     OUTDATED_MS = 250,    /* minimum between two polls of a node for which others report a change */
     REFUSAL_MS = 250,     /* see probe_try_announced */
+    REPEATS_MAX = 2,      /* see probe_finish */
     LETTERS_CLIENTS_MAX = 1000, /* see probe_ask_letters */
 };
 
@@ -72,8 +73,17 @@ static int64_t probe_pause(const struct model_probe *probe)
     return interval - probe_node_index(model, probe->node) * interval / (int64_t)model->node_count;
 }
 
+/* A node that has answered CLUSTER NODES counts as healthy. If the rest of its poll has failed, it
+ * would seem to have no keys and no limits, so the poll is repeated before it counts. */
 static void probe_finish(struct model_probe *probe)
 {
+    bool is_partial = probe->is_partial && probe->node->contact == MODEL_ANSWERED;
+    if (is_partial && probe->repeats++ < REPEATS_MAX) {
+        probe_set_timer(probe, 0);
+        return;
+    }
+    probe->repeats = 0;
+    probe->node->is_partly_known = is_partial;
     int64_t pause = probe_pause(probe), took = client_now() - probe->started;
     if (took > probe->node->slowest_poll_ms)
         probe->node->slowest_poll_ms = took;
@@ -313,6 +323,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
         probe_jobs_ask(probe);
         probe_shard_keys_ask(probe);
     }
+    probe->is_partial |= reply_is_temporary(answer->reply);
     permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
     probe_count_answer(probe, PERMISSION_INFO, answer);
 }
@@ -502,6 +513,7 @@ static void probe_begin(struct model_probe *probe)
     int64_t limit = probe->probing->limit_ms;
     probe->started = client_now();
     probe->waiting = 4;
+    probe->is_partial = false;
     bool settings = probe_has_old_settings(probe);
     probe_choose_kept(probe, settings);
     client_node_set_address(probe->connection, &probe->node->address);

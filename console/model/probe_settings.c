@@ -25,6 +25,10 @@ static void probe_take_setting(void *context, struct client_answer *answer)
     if (permission_is_denial(reply) ||
         (answer->error == NULL && reply != NULL && reply->elements == 0))
         setting_forget(&probe->node->settings, setting);
+    if (answer->reply == NULL || reply_error_is(answer->reply, "BUSY")) {
+        probe->is_partial = true;
+        probe_ask_settings(probe);
+    }
     if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
         probe_keep_settings(probe);
     probe_count_answer(probe, PERMISSION_CONFIG, answer);

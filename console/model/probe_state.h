@@ -34,6 +34,8 @@ struct model_probe {
     bool named;                 /* the connection has the usual name, see client_node_name */
     unsigned letters;           /* model_shards_used if the name has the letters; otherwise 0 */
     bool again;                 /* the next poll begins as soon as this one is finished */
+    bool is_partial;            /* INFO or a directive of the current poll got no answer */
+    unsigned repeats;           /* of partial polls in a row */
     bool jobs_ran;              /* an atomic migration was running at the last poll */
     bool kept;                  /* the current poll is recorded */
     int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */

@@ -409,6 +409,25 @@ static bool recovery_awaits_loading_primary(const struct model *model, int repli
            node->figures.keys > 0 && !model_has_other_data(model, node);
 }
 
+/* Whether the node is running, but slotctl can't read its INFO. */
+static bool recovery_is_unreadable(const struct model_node *node)
+{
+    return node->health == MODEL_HIDDEN ||
+           (model_node_responds(node) && !model_node_is_loading(node) &&
+               (!finding_has_figures(node) || node->is_partly_known));
+}
+
+bool recovery_is_unexamined(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || !recovery_is_unreadable(node))
+        return false;
+    bool is_online = node->told_lag >= 0 && node->told_lag_at != 0 &&
+                     node->told_lag_at == model->nodes[primary]->figures_at;
+    return !is_online && !node->listed_elsewhere;
+}
+
 bool recovery_risks_sync(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -418,8 +437,7 @@ bool recovery_risks_sync(const struct model *model, int replica)
     const struct model_node *primary = model->nodes[index];
     if (primary->contact == MODEL_SCRIPT_RUNS) /* it sends no PINGs meanwhile */
         return finding_has_figures(node) && !node->figures.link_up && node->figures.keys > 0;
-    if (primary->contact == MODEL_CLIENTS_FULL || primary->contact == MODEL_LOGIN_REFUSED ||
-        primary->contact == MODEL_TLS_REFUSED || primary->health == MODEL_HIDDEN)
+    if (recovery_is_unreadable(primary))
         return finding_has_figures(node) &&
                (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
                node->figures.keys > 0;

@@ -138,6 +138,9 @@ bool recovery_is_isolated_with_writes(const struct model *model, int index);
 /* Whether the replica is about to synchronize with a primary that answers, and has writes that
  * no such primary has. It may have come from a shard that has lost them since. */
 bool recovery_has_orphaned_keys(const struct model *model, int replica);
+/* Whether the replica is running, but slotctl can't read its INFO, and its primary doesn't list it
+ * as connected. It may then have any keys. */
+bool recovery_is_unexamined(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
  * or is the last copy, or its primary is running but can't say yet what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);

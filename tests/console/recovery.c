@@ -742,3 +742,28 @@ Test(console_recovery, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dism
     slotctl("-p %d check --dismiss", port);
     cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
 }
+
+/* The replica can't connect to its primary, and slotctl can't tell what it has. */
+Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TEST)
+{
+    cluster =
+        cluster_start_mixed(0xf, 2, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    int64_t keys = node_integer(replica, "DBSIZE");
+    node_expect(replica, "OK", "ACL SETUSER default -info");
+    const char *commands[] = { scratch_printf("remove %d", node_port(replica)),
+        scratch_printf("rebalance --weight %d=0", node_port(primary)) };
+    for (int i = 0; i < 2; i++)
+        cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_kill(primary);
+    node_launch(primary);
+    for (int i = 0; i < 2; i++)
+        cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
+                      slotctl_printed("can't read INFO on replica"),
+            "%s", slotctl_output);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
