@@ -126,6 +126,14 @@ static void step_claim_on_view(
     struct model_view view;
     struct bytes text;
     struct error wrong;
+    if (reply == NULL && operation->plan.nodes[node].primary &&
+        !step_request_is_lost(operation, node)) {
+        step_end(operation, OPERATION_FAILED,
+            "%s doesn't answer, and may own some of these slots by now (%.200s): run slotctl fix "
+            "again",
+            step_node_name(operation, node), error);
+        return;
+    }
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         for (size_t i = 0; i < view.line_count; i++) {
             const struct model_view_node *line = view.lines[i].node;

@@ -244,6 +244,13 @@ static void step_failover_on_known_slots(
 }
 
 /* A primary that slotctl can't reach can still hand over to its replica. */
+static void step_failover_ask(struct operation *operation, int node, step_on_reply *on_reply,
+    const struct bytes *argv, size_t argc)
+{
+    step_ask(operation, node, step_request_is_lost(operation, node) ? 1 : STEP_TRIES,
+        operation->options.request_ms, on_reply, NULL, argv, argc);
+}
+
 static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -258,8 +265,7 @@ static void step_failover_on_slots(
 static void step_failover_ask_slots(struct operation *operation)
 {
     static const struct bytes nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
-    step_ask(operation, step_current(operation)->peer, 1, operation->options.request_ms,
-        step_failover_on_slots, NULL, nodes, 2);
+    step_failover_ask(operation, step_current(operation)->peer, step_failover_on_slots, nodes, 2);
 }
 
 /* --- the keys that the replica has --- */
@@ -282,6 +288,9 @@ static void step_failover_on_info(
     if (error == NULL && reply_text(reply, &info) &&
         key_comparison_add(&operation->comparison, info, client_now())) {
         step_failover_ask_info(operation);
+    } else if (reply == NULL && !step_request_is_lost(operation, node)) {
+        snprintf(why, sizeof why, "the keys of the two nodes can't be compared: %.200s", error);
+        step_failover_fail(operation, why);
     } else if (operation->comparison.missing == 0 ||
                (replica != MODEL_NOBODY &&
                    replica_json_explains_missing_keys(operation->options.model, replica))) {
@@ -299,8 +308,8 @@ static void step_failover_ask_info(struct operation *operation)
 {
     static const struct bytes info = { "INFO", 4 };
     const struct plan_step *step = step_current(operation);
-    step_ask(operation, operation->comparison.asks_replica ? step->node : step->peer, 1,
-        operation->options.request_ms, step_failover_on_info, NULL, &info, 1);
+    step_failover_ask(operation, operation->comparison.asks_replica ? step->node : step->peer,
+        step_failover_on_info, &info, 1);
 }
 
 static void step_failover_compare(struct operation *operation)

@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/model/permission.h"
 #include "console/operation/step.h"
 
 /* The text that follows this name in a library's entry; empty if there is none. */
@@ -56,8 +57,9 @@ static void step_libraries_end_unlisted(
     struct operation *operation, const redisReply *reply, const char *error)
 {
     const struct plan_step *step = step_current(operation);
-    bool has_as_many = reply != NULL && step_libraries_count(operation, step->node) >=
-                                            step_libraries_count(operation, step->peer);
+    bool has_as_many =
+        permission_is_denial(reply) &&
+        step_libraries_count(operation, step->node) >= step_libraries_count(operation, step->peer);
     operation->libraries.are_lacking = true;
     if (has_as_many)
         step_log(operation,

@@ -1,4 +1,5 @@
-/* Commands to the nodes of a running operation, sent again if a connection fails.
+/* Commands to the nodes of a running operation, sent again if a connection fails. BUSY counts as
+ * such a failure, so that no caller takes it for the answer to its command.
  *
  * A primary of Valkey changes the state of a slot only with its replicas, and says NOREPLICAS if
  * none of them keeps up. A node that has just started says LOADING. Such a command is sent again
@@ -8,6 +9,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/operation/step.h"
 #include <event2/event.h>
 #include <stdarg.h>
@@ -43,6 +45,14 @@ static struct client_node *step_request_connection(
             client_node_name(*connection);
     }
     return *connection;
+}
+
+bool step_request_is_lost(const struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    int index =
+        model != NULL ? model_find_id(model, &operation->plan.nodes[node].id) : MODEL_NOBODY;
+    return index != MODEL_NOBODY && model_node_is_lost(model->nodes[index]);
 }
 
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection)
@@ -92,8 +102,8 @@ static void step_request_on_answer(void *context, struct client_answer *answer)
     struct step_request *request = context;
     struct operation *operation = request->operation;
     request->sent = NULL;
-    bool unanswered = answer->result != CLIENT_ANSWERED && --request->tries > 0;
-    if (unanswered || step_request_waits(request, answer)) {
+    redisReply *reply = reply_error_is(answer->reply, "BUSY") ? NULL : answer->reply;
+    if ((reply == NULL && --request->tries > 0) || step_request_waits(request, answer)) {
         struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
         event_add(request->retry, &wait);
         return;
@@ -103,7 +113,7 @@ static void step_request_on_answer(void *context, struct client_answer *answer)
     int node = request->node;
     step_request_free(request);
     if (operation->report.outcome == OPERATION_RUNNING)
-        on_reply(operation, node, answer->reply, answer->error, reply_context);
+        on_reply(operation, node, reply, answer->error, reply_context);
 }
 
 static void step_request_send(struct step_request *request)
