@@ -32,6 +32,8 @@ struct moving_slot {
     bool target_owns;            /* an earlier run made the target the owner already */
     bool source_imports;         /* the source isn't the owner, but has keys */
     int64_t announced_at;        /* client_now() when the target last replied to IMPORTING */
+    int64_t migrating_at;        /* the same for the source and MIGRATING; 0: it hasn't yet */
+    bool is_diverted;            /* another program has since moved it toward a third node */
     unsigned keys_moved;
     bool has_uncounted; /* a MIGRATE that failed may have moved more keys */
 
@@ -157,7 +159,7 @@ struct move_count {
     bool evictions_pending; /* that is known, and the evictions since then aren't reported yet */
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
     int64_t commands[2];          /* total_commands_processed of target and source */
-    bool is_unknown;              /* their statistics are missing, or were reset */
+    bool is_unknown[2];           /* the same: statistics are missing, or were reset */
     char run_id[NODE_ID_LEN + 1]; /* of the target; empty: not known yet */
     bool has_restarted;           /* that has changed */
 };

@@ -103,7 +103,7 @@ static void step_count_report_evictions(struct operation *operation)
     struct step_move *move = operation->move;
     struct format keys;
     int64_t evicted = move->count.evicted[0];
-    if (move->count.is_unknown || evicted <= 0 || move->failing)
+    if (move->count.is_unknown[0] || evicted <= 0 || move->failing)
         return;
     const char *target = step_node_name(operation, move->target);
     move->count.evictions_pending = false;
@@ -127,7 +127,8 @@ static void step_count_end(struct operation *operation)
     struct format keys;
     const char *source = step_node_name(operation, move->source),
                *target = step_node_name(operation, move->target);
-    bool is_unknown = count->is_unknown || count->vanished < 0 || count->emptied < 0;
+    bool is_unknown =
+        count->is_unknown[0] || count->is_unknown[1] || count->vanished < 0 || count->emptied < 0;
     bool explained =
         is_unknown || count->vanished >= count->missing ||
         (count->emptied > 0 && count->emptied + count->vanished >= slot_set_count(&count->fewer));
@@ -212,9 +213,10 @@ static void step_count_on_info(
         int64_t *commands = &count->commands[node == operation->move->source];
         int64_t before = *commands;
         *commands = step_count_field(info.data, "\ntotal_commands_processed:");
-        count->is_unknown |= *commands < before; /* CONFIG RESETSTAT, or a restart */
+        count->is_unknown[node == operation->move->source] |=
+            *commands < before; /* CONFIG RESETSTAT, or a restart */
     } else {
-        count->is_unknown = true;
+        count->is_unknown[node == operation->move->source] = true;
     }
     if (sign > 0 && --count->waiting == 0)
         step_count_end(operation);

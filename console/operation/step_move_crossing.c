@@ -402,6 +402,29 @@ static void step_crossing_on_clients(
     step_crossing_answered(operation);
 }
 
+/* Marks the open slots that the source is moving, or has moved, to a third node. The target would
+ * still take them, and that node would then delete their keys. */
+static void step_crossing_find_diverted(struct operation *operation, const struct model_view *view)
+{
+    struct step_move *move = operation->move;
+    const struct node_id *target = &operation->plan.nodes[move->target].id;
+    struct slot_set diverted = { { 0 } };
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        for (size_t r = 0; r < node->range_count; r++)
+            if (i != view->self && !node_id_equal(&node->id, target))
+                slot_set_add_range(&diverted, node->ranges[r].first, node->ranges[r].last);
+    }
+    for (size_t i = 0; i < view->move_count; i++)
+        if (!view->moves[i].importing && !node_id_equal(&view->moves[i].peer, target))
+            slot_set_add(&diverted, view->moves[i].slot);
+    for (size_t i = 0; i < MOVE_SLOTS; i++) {
+        struct moving_slot *slot = &move->slots[i];
+        if (slot->busy && slot->migrating_at != 0 && slot->migrating_at <= move->crossing.asked_at)
+            slot->is_diverted |= !slot->target_owns && slot_set_has(&diverted, slot->number);
+    }
+}
+
 static void step_crossing_on_nodes(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -421,6 +444,8 @@ static void step_crossing_on_nodes(
             crossing->open[end] = true;
             crossing->seen += (view.moves[i].slot + 1) * (end == CROSSING_SOURCE ? 1 : SLOT_COUNT);
         }
+        if (end == CROSSING_SOURCE)
+            step_crossing_find_diverted(operation, &view);
         model_view_free(&view);
     }
     if (!crossing->target_hangs &&

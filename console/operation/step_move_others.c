@@ -2,9 +2,11 @@
  * from it. Files in this machine's state folder don't reveal consoles elsewhere, but the node does:
  * CLIENT LIST.
  *
- * A slotctl that moves slots names one connection to their source after them. Of two that want the
- * same slots, the one whose connection is newer gives up. When a console dies, its connection ends,
- * too; if its whole machine is lost, the connection stays for a while, but is silent.
+ * A slotctl that moves slots names one connection to their source after them. It begins only if it
+ * then sees no other such name with any of these slots. Of two that see each other, the one whose
+ * connection is newer gives up sooner, so that the other can begin. When a console dies, its
+ * connection ends, too; if its whole machine is lost, the connection stays for a while, but is
+ * silent.
  *
  * Other programs have no such names. If slots are open, they may be moving them right now: then the
  * last command of a connection shows that in every check.
@@ -66,8 +68,8 @@ static void step_others_write_slots(const struct slot_set *slots, struct buffer 
 static void step_others_on_named(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (operation->move != NULL && reply_is_error(reply) && !permission_is_denial(reply))
-        operation->move->name_refusals++; /* as with BUSY */
+    if (operation->move != NULL && error != NULL && !permission_is_denial(reply))
+        operation->move->name_refusals++;
 }
 
 static void step_others_set_name(struct operation *operation, int node, const struct buffer *name)
@@ -236,28 +238,25 @@ bool step_others_moves(const struct other *other, int64_t seconds)
                bytes_is(other->command, "cluster|getkeysinslot"));
 }
 
-/* Finds another program that is moving the step's slots and was there first. */
+/* Finds another program that is moving the step's slots, or wants to: the one with the oldest
+ * connection. */
 static bool step_others_find(
     const struct operation *operation, struct bytes list, struct other *found)
 {
     const struct plan_step *step = step_current(operation);
-    struct bytes rest = list;
     struct other other;
-    int64_t own_id = INT64_MAX;
     bool any = false;
-    while (step_others_next(&rest, &other))
-        if (step_others_is_own(&other) && step_others_wants(&other, step->slots))
-            own_id = other.id;
-    for (rest = list; !any && step_others_next(&rest, &other);) {
-        any = !step_others_is_own(&other) &&
-              ((step_others_wants(&other, step->slots) && other.id < own_id) ||
-                  (step->resumed && step_others_moves(&other, 1)));
-        *found = other;
+    while (step_others_next(&list, &other)) {
+        if (step_others_is_own(&other) || (any && found->id < other.id))
+            continue;
+        if (step_others_wants(&other, step->slots) ||
+            (step->resumed && step_others_moves(&other, 1))) {
+            *found = other;
+            any = true;
+        }
     }
     return any;
 }
-
-static void step_others_look(struct operation *operation);
 
 static void step_others_on_list(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -268,7 +267,11 @@ static void step_others_on_list(
     /* A user who isn't permitted to see the list may still move slots. */
     if (error != NULL || !reply_text(reply, &list) || !step_others_find(operation, list, &other)) {
         step_crossing_begin(operation);
-    } else if (operation->cancelling || ++move->looks == LOOKS) {
+    } else if (operation->cancelling ||
+               ++move->looks >=
+                   (other.id > step_others_find_own_id(list) && step_others_is_foreign_move(&other)
+                           ? 2 * LOOKS
+                           : LOOKS)) {
         struct bytes who = other.name.len > 0 ? other.name : other.address;
         step_end(operation, OPERATION_FAILED,
             "another slotctl is moving %s from %s: %.*s, connected from %.*s. Wait until it "
@@ -277,19 +280,14 @@ static void step_others_on_list(
             step_node_name(operation, node), (int)(who.len < 100 ? who.len : 100), who.data,
             (int)other.address.len, other.address.data);
     } else {
-        step_later(operation, LOOK_AGAIN_MS, step_others_look);
+        step_later(operation, LOOK_AGAIN_MS, step_move_look_for_others);
     }
-}
-
-static void step_others_look(struct operation *operation)
-{
-    static const struct bytes list[] = { { "CLIENT", 6 }, { "LIST", 4 } };
-    step_ask_on(operation, operation->move->source, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-        step_others_on_list, NULL, list, 2);
 }
 
 void step_move_look_for_others(struct operation *operation)
 {
+    static const struct bytes list[] = { { "CLIENT", 6 }, { "LIST", 4 } };
     step_move_repeat_name(operation);
-    step_others_look(operation);
+    step_ask_on(operation, operation->move->source, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
+        step_others_on_list, NULL, list, 2);
 }

@@ -105,6 +105,7 @@ static void step_slot_on_migrating(
     struct moving_slot *slot = context;
     bool not_owner = reply_is_error(reply) && strstr(reply->str, "not the owner") != NULL;
     if (reply_is_ok(reply)) {
+        slot->migrating_at = client_now();
         step_crossing_pass(slot, step_slot_fetch_keys);
     } else if (not_owner && slot->target_owns) {
         slot->source_imports = true;
@@ -671,6 +672,9 @@ static void step_slot_on_target_view(
     model_view_free(&view);
     if (move->roles.replaced)
         step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");
+    else if (slot->is_diverted)
+        step_move_slot_failed(slot, move->source, "the move",
+            "another program has moved the slot toward a third node. Run slotctl check");
     else if (!is_expected)
         step_slot_abandon(slot);
     else if (may_cross)

@@ -193,6 +193,41 @@ Test(console_at_once, a_move_checks_for_others_again_after_a_reconnection, CASE_
     cr_expect_eq(node_integer(b, "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+/* The other move has begun on a connection that is newer than this one. */
+Test(console_at_once, a_move_that_has_waited_yields_to_one_that_has_begun, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *b = cluster->nodes[1], *c = cluster->nodes[2];
+    const char *output = scratch_path("reshard.out");
+    int status;
+    node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 6000 --yes", node_port(c), node_port(c)));
+    wait_until(LIMIT_MS, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    struct client *rival = client_open(node_port(b));
+    client_expect(rival, "OK", "CLIENT SETNAME slotctl:elsewhere:2:6000");
+    node_expect(b, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect_not_null(strstr(file_read(output, NULL), "is moving the same slots"));
+    cr_expect(strstr(node_text(b, "CLUSTER NODES"), " 5461-10921\n") != NULL);
+    client_close(rival);
+}
+
+Test(console_at_once, a_slot_that_another_program_has_diverted_is_not_taken, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(07, 3, 0, "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    int status;
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
+                                          node_port(a), node_port(b), rate));
+    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    node_expect(a, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(cluster->nodes[2]));
+    waitpid(pid, &status, 0);
+    cr_expect_not_null(strstr(file_read(output, NULL), "toward a third node"));
+    cr_expect_not_null(strstr(node_text(b, "CLUSTER NODES"), "[0-<-"));
+}
+
 /* The other move hasn't opened its source yet, and its connections can't be seen. */
 Test(console_at_once, a_move_waits_while_a_third_node_imports_from_its_target, CASE_TEST)
 {
