@@ -251,12 +251,12 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
                 "them, stop the replica",
                 replica_json_describe_only_copy(model, i).text, finding_node_name(model, i).text);
         int primary = model_find_id(model, &model->nodes[i]->primary);
-        if (recovery_may_have_more(model, i) && model_node_has_disk_error(model->nodes[primary]))
+        if (recovery_risks_sync(model, i) && model_node_has_disk_error(model->nodes[primary]))
             return error_set(&backup->error, /* a successful save ends MISCONF */
                 "replica %s may have writes that its primary lacks, and a backup could let it "
                 "synchronize, which deletes them: see slotctl check",
                 finding_node_name(model, i).text);
-        if (recovery_may_have_more(model, i) || recovery_is_unexamined(model, i))
+        if (recovery_risks_sync(model, i) || recovery_is_unexamined(model, i))
             cli_announce(backup->cli,
                 "warning: replica %s may have writes that its primary lacks; this backup won't "
                 "include them. See slotctl check",

@@ -238,6 +238,12 @@ static bool guard_fail_surplus(const struct model *model, int replica, struct er
 
 static bool guard_fail_sync(const struct model *model, int replica, struct error *error)
 {
+    if (recovery_is_unexamined(model, replica))
+        return error_set(error,
+            "slotctl can't read INFO on replica %s, and can't confirm that it is connected to its "
+            "primary, so it may have the only copy of keys that this would delete. slotctl check "
+            "shows the cause; if nobody needs its keys, stop the replica first",
+            finding_node_name(model, replica).text);
     return error_set(error,
         "%s may have writes that its primary %s lacks, and this could delete them. slotctl "
         "check shows how to save them; afterwards, or if nobody needs them, stop the replica "
@@ -246,21 +252,11 @@ static bool guard_fail_sync(const struct model *model, int replica, struct error
         finding_node_name(model, guard_primary_of(model, replica)).text);
 }
 
-static bool guard_fail_unexamined(const struct model *model, int replica, struct error *error)
-{
-    return error_set(error,
-        "slotctl can't read INFO on replica %s, and can't confirm that it is connected to its "
-        "primary, so it may have the only copy of keys that this would delete. slotctl check shows "
-        "the cause; if nobody needs its keys, stop the replica first",
-        finding_node_name(model, replica).text);
-}
-
 bool guard_check_followers(const struct model *model, int primary, struct error *error)
 {
-    int keeper = model_find_replica(model, primary, recovery_is_unexamined);
-    if (keeper != MODEL_NOBODY)
-        return guard_fail_unexamined(model, keeper, error);
-    keeper = model_find_replica(model, primary, recovery_may_have_more);
+    int keeper = model_find_replica(model, primary, recovery_risks_sync);
+    if (keeper == MODEL_NOBODY) /* one that slotctl can't reach follows the new primary, too */
+        keeper = model_find_replica(model, primary, recovery_is_unexamined);
     return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
 }
 
@@ -284,8 +280,6 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
         return guard_fail_surplus(model, node, error);
     if (!lost && recovery_risks_sync(model, node))
         return guard_fail_sync(model, node, error);
-    if (!lost && !model_node_is_lost(model->nodes[node]) && recovery_is_unexamined(model, node))
-        return guard_fail_unexamined(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -729,15 +723,21 @@ static bool guard_check_take_over(
     return guard_check_capacity(model, request, &recovery, error);
 }
 
-/* node may be MODEL_NOBODY. */
-static bool guard_check_polled(const struct model *model, int node, struct error *error)
+/* Without INFO, a node would seem to have no keys and no limits. index may be MODEL_NOBODY. */
+static bool guard_check_polled(const struct model *model, int index, struct error *error)
 {
-    return node == MODEL_NOBODY || !model->nodes[node]->is_partly_known ||
-           model_node_is_lost(model->nodes[node]) ||
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    if (node == NULL || node->contact != MODEL_ANSWERED || model_node_is_lost(node))
+        return true;
+    if (node->is_partly_known)
+        return error_set(error,
+            "%s has answered only some of slotctl's requests, so its data isn't known: try again",
+            finding_node_name(model, index).text);
+    return node->figures_at != 0 ||
            error_set(error,
-               "%s has answered only some of slotctl's requests, so its data isn't known: try "
-               "again",
-               finding_node_name(model, node).text);
+               "%s refuses INFO, so slotctl can't tell whether keys would be lost: allow this user "
+               "to run that command",
+               finding_node_name(model, index).text);
 }
 
 bool guard_permits(
@@ -745,7 +745,7 @@ bool guard_permits(
 {
     int node = request->node, peer = request->peer;
     bool has_peer = request->action != GUARD_DISCARD && request->action != GUARD_RETIRE;
-    if (!guard_check_polled(model, node, error) ||
+    if (((has_peer || !model->nodes[node]->replica) && !guard_check_polled(model, node, error)) ||
         (has_peer && request->action != GUARD_TAKE_OVER && !guard_check_polled(model, peer, error)))
         return false;
     if (!has_peer && recovery_is_isolated_with_writes(model, node))

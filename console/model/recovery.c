@@ -435,6 +435,8 @@ bool recovery_risks_sync(const struct model *model, int replica)
     if (index == MODEL_NOBODY)
         return false;
     const struct model_node *primary = model->nodes[index];
+    if (!model_node_is_lost(node) && recovery_is_unexamined(model, replica))
+        return true;
     if (primary->contact == MODEL_SCRIPT_RUNS) /* it sends no PINGs meanwhile */
         return finding_has_figures(node) && !node->figures.link_up && node->figures.keys > 0;
     if (recovery_is_unreadable(primary))

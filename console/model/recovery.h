@@ -142,7 +142,7 @@ bool recovery_has_orphaned_keys(const struct model *model, int replica);
  * as connected. It may then have any keys. */
 bool recovery_is_unexamined(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
- * or is the last copy, or its primary is running but can't say yet what it has. */
+ * or is the last copy, or it or its primary is running but can't say what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);
 /* Whether the primary has reached maxclients, which may be all that keeps such a replica out. */
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary);

@@ -223,8 +223,6 @@ void step_ask_words(struct operation *operation, int node, step_on_reply *on_rep
 /* For a command whose reply doesn't matter. */
 void step_ignore_reply(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
-/* Whether the model has this node of the plan as lost, so that no answer can be expected. */
-bool step_request_is_lost(const struct operation *operation, int node);
 /* See client_node_count_closed. */
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection);
 /* Drops all requests without an answer, and closes the connections. They open again when they are

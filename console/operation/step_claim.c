@@ -117,6 +117,14 @@ static bool step_claim_is_back(
            !step_claim_is_planned(operation, &node->id);
 }
 
+static bool step_claim_is_lost(const struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    int index =
+        model != NULL ? model_find_id(model, &operation->plan.nodes[node].id) : MODEL_NOBODY;
+    return index != MODEL_NOBODY && model_node_is_lost(model->nodes[index]);
+}
+
 /* A node that owns a slot says so itself. Only the nodes that the plan doesn't have can't be asked:
  * there the future owner's view counts. */
 static void step_claim_on_view(
@@ -127,7 +135,7 @@ static void step_claim_on_view(
     struct bytes text;
     struct error wrong;
     if (reply == NULL && operation->plan.nodes[node].primary &&
-        !step_request_is_lost(operation, node)) {
+        !step_claim_is_lost(operation, node)) {
         step_end(operation, OPERATION_FAILED,
             "%s doesn't answer, and may own some of these slots by now (%.200s): run slotctl fix "
             "again",

@@ -244,10 +244,19 @@ static void step_failover_on_known_slots(
 }
 
 /* A primary that slotctl can't reach can still hand over to its replica. */
+static bool step_failover_is_reachable(const struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    int index = model_find_id(model, &operation->plan.nodes[node].id);
+    return index != MODEL_NOBODY && model->nodes[index]->contact == MODEL_ANSWERED &&
+           model_node_count_connections(model->nodes[index]) <
+               model->nodes[index]->figures.clients_max;
+}
+
 static void step_failover_ask(struct operation *operation, int node, step_on_reply *on_reply,
     const struct bytes *argv, size_t argc)
 {
-    step_ask(operation, node, step_request_is_lost(operation, node) ? 1 : STEP_TRIES,
+    step_ask(operation, node, step_failover_is_reachable(operation, node) ? STEP_TRIES : 1,
         operation->options.request_ms, on_reply, NULL, argv, argc);
 }
 
@@ -288,7 +297,7 @@ static void step_failover_on_info(
     if (error == NULL && reply_text(reply, &info) &&
         key_comparison_add(&operation->comparison, info, client_now())) {
         step_failover_ask_info(operation);
-    } else if (reply == NULL && !step_request_is_lost(operation, node)) {
+    } else if (reply == NULL && step_failover_is_reachable(operation, node)) {
         snprintf(why, sizeof why, "the keys of the two nodes can't be compared: %.200s", error);
         step_failover_fail(operation, why);
     } else if (operation->comparison.missing == 0 ||

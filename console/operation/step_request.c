@@ -9,7 +9,6 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include "console/model/model.h"
 #include "console/operation/step.h"
 #include <event2/event.h>
 #include <stdarg.h>
@@ -45,14 +44,6 @@ static struct client_node *step_request_connection(
             client_node_name(*connection);
     }
     return *connection;
-}
-
-bool step_request_is_lost(const struct operation *operation, int node)
-{
-    const struct model *model = operation->options.model;
-    int index =
-        model != NULL ? model_find_id(model, &operation->plan.nodes[node].id) : MODEL_NOBODY;
-    return index != MODEL_NOBODY && model_node_is_lost(model->nodes[index]);
 }
 
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection)

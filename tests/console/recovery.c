@@ -758,6 +758,9 @@ Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TE
         scratch_printf("rebalance --weight %d=0", node_port(primary)) };
     for (int i = 0; i < 2; i++)
         cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
+    cr_expect(slotctl("-p %d -n failover %d", port, node_port(replica)) == 1 &&
+                  slotctl_printed("refuses INFO"),
+        "%s", slotctl_output);
     node_expect(replica, "OK", "CONFIG SET masterauth wrong");
     node_kill(primary);
     node_launch(primary);
@@ -765,5 +768,19 @@ Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TE
         cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
                       slotctl_printed("can't read INFO on replica"),
             "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes config set masterauth ''", port), 1, "%s", slotctl_output);
+    node_expect(replica, "OK", "ACL SETUSER default +info");
+    node_expect(primary, "OK", "ACL SETUSER default -info");
+    slotctl("-p %d -n backup %s", port, scratch_path("backup"));
+    cr_expect(slotctl_printed("may have writes that its primary lacks"), "%s", slotctl_output);
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
+
+Test(console_recovery, a_primary_at_maxclients_can_hand_over, CASE_TEST)
+{
+    cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *replica = cluster->nodes[2];
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET maxclients 1");
+    cr_expect_eq(slotctl("-p %d --yes failover %d", node_port(replica), node_port(replica)), 0,
+        "%s", slotctl_output);
 }
