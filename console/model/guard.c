@@ -709,6 +709,13 @@ static bool guard_check_take_over(
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.can_be_elected ? "force" : "takeover");
+    int keeper = model_find_replica(model, primary, recovery_risks_sync);
+    if (keeper != MODEL_NOBODY && !request->accepts_loss &&
+        !model_node_is_lost(model->nodes[primary]) && !recovery_risks_sync(model, request->node))
+        return error_set(error,
+            "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
+            "check advises, and then add --accept-loss",
+            finding_node_name(model, keeper).text, finding_node_name(model, request->node).text);
     struct error first;
     if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
         return error_set(error,

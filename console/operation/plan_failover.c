@@ -198,8 +198,11 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 plan->nodes[from].name);
         }
         plan->steps[0].accepts_loss =
-            accepts_loss && (endangers || is_replaced || recovery.lost_has_more ||
-                                recovery.drops_keys || recovery.strays > 0);
+            accepts_loss &&
+            (endangers || is_replaced ||
+                (!model_node_is_lost(model->nodes[primary]) &&
+                    model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY) ||
+                recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
