@@ -137,7 +137,9 @@ void step_move_begin(struct operation *operation)
     if (!is_over && step_move_must_wait(operation))
         return;
     if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
-        if (step_move_replicas_have_all(operation))
+        if (move->crossing.is_distrusted)
+            step_crossing_repeat(operation);
+        else if (step_move_replicas_have_all(operation))
             step_atomic_begin_batch(operation);
         return;
     }

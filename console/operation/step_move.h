@@ -84,6 +84,9 @@ struct move_crossing {
     bool open[2];        /* by end: a slot of others is open there, see enum crossing_end */
     char found[300];     /* by the current check; empty: nothing */
     bool sure;           /* another move is known to be running there */
+    bool has_priority;   /* another move that has begun has had time to see this one, and waits */
+    bool must_yield;     /* the current check has found a move that doesn't yield */
+    int diverted;        /* a slot that it has found on its way to a third node; -1: none */
     bool is_port_closed; /* the current check has found one end down */
     bool target_hangs;   /* the current check has waited for it in vain */
     uint64_t seen, last; /* slots opened by others, in this check and in the previous one */
@@ -98,6 +101,7 @@ struct move_crossing {
     unsigned incomplete; /* checks in a row */
     int64_t clear_at;    /* start of a check that found nothing; 0: never */
     int64_t since;       /* of the wait; 0: there is none */
+    int64_t yielded_at;  /* the last check with must_yield */
     int64_t asked_at;
     struct event *timer;
 };
@@ -202,8 +206,9 @@ struct step_move {
     bool target_told;         /* see step_slot_tell_target_of_rest */
     bool target_silent;       /* a MIGRATE has failed, and the target hasn't answered since */
     unsigned looks;           /* checks for other moves of the same slots */
+    unsigned blind_looks;     /* such checks that failed */
     unsigned conflicts;       /* keys whose values differed at the target */
-    int64_t named_at;         /* client_now() when the source was last told what moves; 0: never */
+    int64_t named_at;         /* wall clock when the names were last set; 0: never */
     unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
     unsigned name_losses;     /* these, plus closed connections, at named_at */
     struct move_replicas replicas;

@@ -15,9 +15,10 @@
  * its own check earlier, and waited at a prompt, can still cause the loss of the slots that are
  * being closed.
  *
- * A connection that is closed loses its name, so another slotctl can begin unseen. Then the names
- * are set again, and the check is repeated before any slot gets its new owner. If both moves have
- * open slots by then, the one with the older connection continues.
+ * A name is lost with its connection, and ignored if this process is suspended for long, so another
+ * slotctl can begin unseen. Then the names are set again, and the check is repeated before any slot
+ * gets its new owner. If both moves have open slots by then, both stop, and the one with the lower
+ * token continues after PRIORITY_MS.
  *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
  * for any other slotctl that moves slots of its nodes.
@@ -41,6 +42,7 @@
 enum {
     FRESH_MS = 250,      /* how long the result of a check is valid */
     LOOK_AGAIN_MS = 500, /* while slots are open, or after an incomplete check */
+    PRIORITY_MS = 2000,  /* for the other move to notice that it has to wait */
     RETRIES = 10,        /* of incomplete checks */
     REST_MS = 200,       /* at least; and at most this much more: */
     REST_MORE_MS = 1000,
@@ -88,6 +90,7 @@ static void step_crossing_rest(struct operation *operation)
     uint16_t random;
     evutil_secure_rng_get_bytes(&random, sizeof random);
     operation->move->crossing.resting = true;
+    operation->move->crossing.has_priority = false;
     step_move_hide_name(operation);
     step_crossing_later(operation, REST_MS + random % REST_MORE_MS);
 }
@@ -199,6 +202,10 @@ static void step_crossing_is_found(struct operation *operation)
         step_crossing_is_clear(operation);
         return;
     }
+    if (crossing->must_yield || !crossing->sure)
+        crossing->yielded_at = client_now();
+    crossing->has_priority =
+        waited >= PRIORITY_MS && client_now() - crossing->yielded_at >= PRIORITY_MS;
     if (waited >= TELL_MS && !crossing->told) {
         crossing->told = true;
         step_log(operation, "waiting: %s", crossing->found);
@@ -228,6 +235,16 @@ static void step_crossing_is_incomplete(struct operation *operation)
         step_crossing_fail(operation, crossing->error_at, text);
 }
 
+static void step_crossing_fail_diverted(struct operation *operation)
+{
+    char text[300];
+    snprintf(text, sizeof text,
+        "another program has begun to move slot %d from %.40s to a third node, which may have some "
+        "of its keys. Wait until that move finishes, or run slotctl fix slots-open",
+        operation->move->crossing.diverted, step_node_name(operation, operation->move->source));
+    step_crossing_fail(operation, operation->move->source, text);
+}
+
 static void step_crossing_answered(struct operation *operation)
 {
     struct move_crossing *crossing = &operation->move->crossing;
@@ -245,6 +262,8 @@ static void step_crossing_answered(struct operation *operation)
         crossing->incomplete = 0;
     if (crossing->found[0] != '\0')
         step_crossing_is_found(operation);
+    else if (crossing->diverted >= 0)
+        step_crossing_fail_diverted(operation);
     else if (crossing->target_hangs)
         step_crossing_fail(operation, operation->move->target, "the target doesn't answer");
     else if (crossing->error[0] != '\0')
@@ -365,45 +384,47 @@ static void step_crossing_on_clients(
     struct bytes list;
     struct other other;
     step_crossing_note_error(operation, node, reply, error);
-    if (error != NULL || !reply_text(reply, &list)) {
-        /* The user isn't permitted to see the list. */
+    bool is_nameless = !client_gives_names(operation->client);
+    if (error != NULL || !reply_text(reply, &list))
+        list = (struct bytes){ 0 };
+    if (list.len == 0 || is_nameless) {
+        /* The user may not see the list, or can't tell the connections of slotctl from others. */
         if (crossing->open[end])
             step_crossing_write_found(operation, node, "a slot is", BYTES("open"));
         else if (end == CROSSING_TARGET && !crossing->begun && reply != NULL)
             step_crossing_ask_other_primaries(operation);
-        list = (struct bytes){ 0 };
     }
-    int64_t own_id =
-        crossing->begun && operation->move->busy > 0 ? step_others_find_own_id(list) : INT64_MAX;
-    bool is_first = false; /* of two moves that have begun */
+    bool has_rival = false; /* its commands look like those of another tool */
     for (struct bytes rest = list; step_others_next(&rest, &other);)
-        is_first |= step_crossing_crosses(&other, end) && other.id > own_id;
+        has_rival |= step_crossing_crosses(&other, end);
     while (step_others_next(&list, &other)) {
         bool crosses = step_crossing_crosses(&other, end);
-        if (crosses ? other.id > own_id : is_first)
+        bool yields =
+            crosses && crossing->begun && operation->move->busy > 0 && step_others_yields(&other);
+        if (yields && crossing->has_priority)
             continue;
         if (crosses)
             step_crossing_write_found(operation, node, "connection name", other.name);
         else if (operation->move->method.commands == MIGRATION_REDIS &&
-                 step_others_is_foreign_move(&other))
+                 step_others_is_foreign_move(&other) && !has_rival)
             snprintf(crossing->found, sizeof crossing->found,
                 "another slotctl is moving slots of %s (connection name %.*s), and Redis runs one "
                 "atomic migration at a time",
                 step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
-        else if (crossing->found[0] == '\0' &&
+        else if (crossing->found[0] == '\0' && !has_rival && !is_nameless &&
                  step_crossing_is_tool(&other, end, crossing->open[end]))
             step_crossing_write_found(operation, node, "connected from", other.address);
         else
             continue;
         crossing->sure = true;
-        if (crosses)
-            break;
+        crossing->must_yield |= !yields;
     }
     step_crossing_answered(operation);
 }
 
 /* Marks the open slots that the source is moving, or has moved, to a third node. The target would
- * still take them, and that node would then delete their keys. */
+ * still take them, and that node would then delete their keys. Also finds such a slot that hasn't
+ * been opened yet: some of its keys would be left on that node. */
 static void step_crossing_find_diverted(struct operation *operation, const struct model_view *view)
 {
     struct step_move *move = operation->move;
@@ -415,9 +436,14 @@ static void step_crossing_find_diverted(struct operation *operation, const struc
             if (i != view->self && !node_id_equal(&node->id, target))
                 slot_set_add_range(&diverted, node->ranges[r].first, node->ranges[r].last);
     }
-    for (size_t i = 0; i < view->move_count; i++)
-        if (!view->moves[i].importing && !node_id_equal(&view->moves[i].peer, target))
-            slot_set_add(&diverted, view->moves[i].slot);
+    for (size_t i = 0; i < view->move_count; i++) {
+        if (view->moves[i].importing || node_id_equal(&view->moves[i].peer, target))
+            continue;
+        slot_set_add(&diverted, view->moves[i].slot);
+        if (slot_set_has(&move->left, view->moves[i].slot) && !step_current(operation)->resumed &&
+            !step_move_is_ending(operation))
+            move->crossing.diverted = (int)view->moves[i].slot;
+    }
     for (size_t i = 0; i < MOVE_SLOTS; i++) {
         struct moving_slot *slot = &move->slots[i];
         if (slot->busy && slot->migrating_at != 0 && slot->migrating_at <= move->crossing.asked_at)
@@ -468,6 +494,8 @@ static void step_crossing_look(struct operation *operation)
     move->crossing.has_listed = move->crossing.is_distrusted;
     move->crossing.found[0] = move->crossing.error[0] = '\0';
     move->crossing.sure = move->crossing.target_hangs = move->crossing.is_port_closed = false;
+    move->crossing.must_yield = false;
+    move->crossing.diverted = -1;
     move->crossing.seen = 0;
     move->crossing.asked_at = client_now();
     for (size_t i = 0; i < 2; i++)

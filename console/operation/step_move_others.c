@@ -3,8 +3,8 @@
  * CLIENT LIST.
  *
  * A slotctl that moves slots names one connection to their source after them. It begins only if it
- * then sees no other such name with any of these slots. Of two that see each other, the one whose
- * connection is newer gives up sooner, so that the other can begin. When a console dies, its
+ * then sees no other such name with any of these slots. Of two that see each other, the one with
+ * the higher token gives up sooner, so that the other can begin. When a console dies, its
  * connection ends, too; if its whole machine is lost, the connection stays for a while, but is
  * silent.
  *
@@ -23,7 +23,10 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/step_move.h"
 #include <ctype.h>
+#include <errno.h>
+#include <event2/util.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum {
@@ -35,11 +38,24 @@ enum {
     REPEAT_MS = 15000, /* the name */
     LIMIT_MS = 60000,  /* the node may run a MIGRATE first */
     NAME_MAX_BYTES = 1000,
+    TOKEN_DIGITS = 8,
 };
 
-/* --- the name: "slotctl:HOST:PROCESS:0-99,200" at the source, ":receives" at the target --- */
+/* --- the name: "slotctl:HOST:PID/TOKEN:0-99,200" at the source, ":receives" at the target --- */
 
 #define RECEIVES "receives"
+
+/* Random, because consoles in different containers can have the same host name and PID. */
+static struct bytes step_others_own_token(void)
+{
+    static char token[TOKEN_DIGITS + 1]; /* slotctl has a single thread */
+    uint32_t random;
+    if (token[0] == '\0') {
+        evutil_secure_rng_get_bytes(&random, sizeof random);
+        snprintf(token, sizeof token, "%0*x", TOKEN_DIGITS, random);
+    }
+    return bytes_of(token);
+}
 
 static void step_others_write_own_name(struct buffer *name)
 {
@@ -47,7 +63,7 @@ static void step_others_write_own_name(struct buffer *name)
     gethostname(host, sizeof host - 1);
     for (char *c = host; *c != '\0'; c++)
         *c = (char)(isalnum((unsigned char)*c) || *c == '.' ? *c : '-');
-    buffer_printf(name, "slotctl:%s:%d:", host, (int)getpid());
+    buffer_printf(name, "slotctl:%s:%d/%s:", host, (int)getpid(), step_others_own_token().data);
 }
 
 /* Many ranges are shortened to one that contains them. */
@@ -102,11 +118,14 @@ void step_move_repeat_name(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct buffer name = { 0 };
-    if (step_move_has_lost_name(operation))
+    int64_t age = llabs(client_wall_clock() - move->named_at);
+    if (step_move_has_lost_name(operation) || (move->named_at != 0 && age > 2 * REPEAT_MS)) {
         step_crossing_distrust(&move->crossing);
-    else if (client_now() - move->named_at < REPEAT_MS)
+        move->crossing.has_priority = false;
+    } else if (age < REPEAT_MS) {
         return;
-    move->named_at = client_now();
+    }
+    move->named_at = client_wall_clock();
     move->name_losses = step_others_count_losses(operation);
     step_others_write_own_name(&name);
     size_t start = name.len;
@@ -194,14 +213,11 @@ static bool step_others_is_own(const struct other *other)
     return is_own;
 }
 
-int64_t step_others_find_own_id(struct bytes list)
+bool step_others_yields(const struct other *other)
 {
-    struct other other;
-    int64_t id = INT64_MAX;
-    while (step_others_next(&list, &other))
-        if (step_others_is_own(&other) && step_others_role(&other).len > 0)
-            id = other.id;
-    return id;
+    const char *slash = other->name.len > 0 ? memchr(other->name.data, '/', other->name.len) : NULL;
+    return slash != NULL && slash + TOKEN_DIGITS < other->name.data + other->name.len &&
+           memcmp(slash + 1, step_others_own_token().data, TOKEN_DIGITS) > 0;
 }
 
 bool step_others_is_foreign_move(const struct other *other)
@@ -238,8 +254,8 @@ bool step_others_moves(const struct other *other, int64_t seconds)
                bytes_is(other->command, "cluster|getkeysinslot"));
 }
 
-/* Finds another program that is moving the step's slots, or wants to: the one with the oldest
- * connection. */
+/* Finds another program that is moving the step's slots, or wants to: if possible, one that
+ * doesn't yield. */
 static bool step_others_find(
     const struct operation *operation, struct bytes list, struct other *found)
 {
@@ -247,7 +263,7 @@ static bool step_others_find(
     struct other other;
     bool any = false;
     while (step_others_next(&list, &other)) {
-        if (step_others_is_own(&other) || (any && found->id < other.id))
+        if (step_others_is_own(&other) || (any && !step_others_yields(found)))
             continue;
         if (step_others_wants(&other, step->slots) ||
             (step->resumed && step_others_moves(&other, 1))) {
@@ -264,14 +280,17 @@ static void step_others_on_list(
     struct step_move *move = operation->move;
     struct bytes list;
     struct other other;
+    bool is_down = reply == NULL && strstr(error, strerror(ECONNREFUSED)) != NULL;
+    if (!is_down && (reply == NULL || step_move_has_lost_name(operation)) &&
+        ++move->blind_looks < LOOKS) {
+        step_later(operation, STEP_RETRY_MS, step_move_look_for_others);
+        return;
+    }
     /* A user who isn't permitted to see the list may still move slots. */
     if (error != NULL || !reply_text(reply, &list) || !step_others_find(operation, list, &other)) {
         step_crossing_begin(operation);
     } else if (operation->cancelling ||
-               ++move->looks >=
-                   (other.id > step_others_find_own_id(list) && step_others_is_foreign_move(&other)
-                           ? 2 * LOOKS
-                           : LOOKS)) {
+               ++move->looks >= (step_others_yields(&other) ? 2 : 1) * LOOKS) {
         struct bytes who = other.name.len > 0 ? other.name : other.address;
         step_end(operation, OPERATION_FAILED,
             "another slotctl is moving %s from %s: %.*s, connected from %.*s. Wait until it "

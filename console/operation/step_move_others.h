@@ -31,7 +31,8 @@ bool step_others_is_foreign_move(const struct other *other);
 /* Whether the last command of the connection moves slots, was sent in the last seconds, and isn't
  * slotctl's. */
 bool step_others_moves(const struct other *other, int64_t seconds);
-/* The ID of this process's named connection in a reply to CLIENT LIST; INT64_MAX: there is none. */
-int64_t step_others_find_own_id(struct bytes list);
+/* Whether the other slotctl gives way to this one if they conflict. Both reach the same result, on
+ * any node. */
+bool step_others_yields(const struct other *other);
 
 #endif

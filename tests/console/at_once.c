@@ -228,6 +228,46 @@ Test(console_at_once, a_slot_that_another_program_has_diverted_is_not_taken, CAS
     cr_expect_not_null(strstr(node_text(b, "CLUSTER NODES"), "[0-<-"));
 }
 
+/* The other move was interrupted after this one was planned. */
+Test(console_at_once, a_slot_that_is_open_toward_a_third_node_is_not_moved, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1], *c = cluster->nodes[2];
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 0", node_port(a), node_port(b)));
+    node_expect(c, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(a));
+    node_expect(a, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(c));
+    cr_expect(slotctl_release() == 1 && slotctl_printed("to a third node"), "%s", slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), a);
+}
+
+/* The other move has the highest token, and has had time to stop. */
+Test(console_at_once, one_of_two_moves_that_have_begun_continues, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    int status;
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
+                                          node_port(a), node_port(b), rate));
+    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1/ffffffff:6000");
+    node_text(b, "CLIENT KILL TYPE normal");
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(
+        WIFEXITED(status) && WEXITSTATUS(status) == 0 && strstr(text, "waiting: "), "%s", text);
+}
+
+Test(console_at_once, a_user_who_cannot_name_connections_does_not_wait_for_them, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "user default on nopass ~* &* +@all -client|setname\n");
+    cluster_fill(cluster, "key:", KEYS);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 0-99 --move-method keys --yes",
+                     node_port(cluster->nodes[0]), node_port(cluster->nodes[1])),
+        0, "%s", slotctl_output);
+}
+
 /* The other move hasn't opened its source yet, and its connections can't be seen. */
 Test(console_at_once, a_move_waits_while_a_third_node_imports_from_its_target, CASE_TEST)
 {
