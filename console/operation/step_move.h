@@ -184,6 +184,7 @@ struct move_atomic {
     char member[64];         /* the name of the last one */
     bool says_misconf;       /* it can't write to its disk */
     int64_t begun_at;        /* client_now() */
+    bool is_unconfirmed;     /* the request for its job got no answer, and none was seen to run */
     bool succeeded;          /* its job reports that all of them have moved */
     bool gave_up;            /* its job was cancelled because it failed repeatedly */
     bool told;               /* the user has been told that its job waits for a replica */

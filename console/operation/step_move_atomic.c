@@ -285,6 +285,10 @@ static void step_atomic_on_polled(
     step_move_repeat_name(operation);
     if (error != NULL) {
         step_atomic_end_batch(operation, step_atomic_at_leader(operation), bytes_of(error));
+    } else if (atomic->is_unconfirmed &&
+               !step_atomic_find_job(operation, reply, &atomic->batch, true, &job, &running)) {
+        /* A job that has ended may be an earlier one. */
+        step_atomic_ask_keys(operation, operation->move->target, step_atomic_on_owned);
     } else if (!step_atomic_find_job(operation, reply, &atomic->batch, false, &job, &running)) {
         step_atomic_end_batch(
             operation, step_atomic_at_leader(operation), BYTES("it is no longer listed"));
@@ -299,6 +303,7 @@ static void step_atomic_on_polled(
         atomic->gave_up = true;
         step_atomic_cancel(operation, &job);
     } else {
+        atomic->is_unconfirmed = false;
         step_atomic_explain_wait(operation, operation->move->target);
         step_atomic_explain_wait(operation, operation->move->source);
         step_progress(operation);
@@ -320,6 +325,10 @@ static void step_atomic_on_begun(
     char reason[200];
     text_print(reason, sizeof reason, "%s can't start the migration: %s",
         step_node_name(operation, node), step_move_in_migration);
+    operation->move->atomic.is_unconfirmed = reply == NULL;
+    if (reply == NULL)
+        step_atomic_set_reason(
+            &operation->move->atomic, step_atomic_at_leader(operation), bytes_of(error));
     if (reply_is_error(reply) && strstr(error, "another ASM task") != NULL)
         step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(reason));
     else if (reply_is_error(reply))
