@@ -223,6 +223,8 @@ void step_ask_words(struct operation *operation, int node, step_on_reply *on_rep
 /* For a command whose reply doesn't matter. */
 void step_ignore_reply(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
+/* Whether the error that a step_on_reply got is BUSY; it may be NULL. */
+bool step_request_is_busy(const char *error);
 /* See client_node_count_closed. */
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection);
 /* Drops all requests without an answer, and closes the connections. They open again when they are

@@ -429,7 +429,10 @@ static void step_crossing_find_diverted(struct operation *operation, const struc
 {
     struct step_move *move = operation->move;
     const struct node_id *target = &operation->plan.nodes[move->target].id;
-    struct slot_set diverted = { { 0 } };
+    struct slot_set diverted = { { 0 } }, unopened = move->left;
+    for (size_t i = 0; i < MOVE_SLOTS; i++)
+        if (move->slots[i].busy && !move->slots[i].opened)
+            slot_set_add(&unopened, move->slots[i].number);
     for (size_t i = 0; i < view->line_count; i++) {
         const struct model_view_node *node = view->lines[i].node;
         for (size_t r = 0; r < node->range_count; r++)
@@ -440,7 +443,7 @@ static void step_crossing_find_diverted(struct operation *operation, const struc
         if (view->moves[i].importing || node_id_equal(&view->moves[i].peer, target))
             continue;
         slot_set_add(&diverted, view->moves[i].slot);
-        if (slot_set_has(&move->left, view->moves[i].slot) && !step_current(operation)->resumed &&
+        if (slot_set_has(&unopened, view->moves[i].slot) && !step_current(operation)->resumed &&
             !step_move_is_ending(operation))
             move->crossing.diverted = (int)view->moves[i].slot;
     }

@@ -308,7 +308,7 @@ static void step_replicas_on_target(
         step_replicas_ask_if_needed(operation);
         step_replicas_go_on(operation);
     } else if (is_primary ? step_replicas_ask_listed(operation, info)
-                          : error != NULL && bytes_start_with(bytes_of(error), BYTES("BUSY "))) {
+                          : step_request_is_busy(error)) {
         step_replicas_look_again(operation);
     } else {
         step_replicas_end_query(operation, is_primary || reply_is_error(reply));

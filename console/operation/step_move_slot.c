@@ -553,7 +553,7 @@ static void step_slot_on_source_stable(
         step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
 }
 
-/* Errors other than "still hold keys" don't matter: the source may have become a replica. */
+/* Other errors don't matter: the source may have become a replica. */
 static void step_slot_on_released(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -561,7 +561,7 @@ static void step_slot_on_released(
     bool holds_keys = reply_is_error(reply) && strstr(reply->str, "still hold keys") != NULL;
     if (holds_keys && ++slot->keys_found < CLOSE_TRIES)
         step_slot_fetch_keys(slot);
-    else if (holds_keys)
+    else if (holds_keys || step_request_is_busy(error))
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
     else if (slot->source_imports)
         step_slot_ask(

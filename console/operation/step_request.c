@@ -46,6 +46,11 @@ static struct client_node *step_request_connection(
     return *connection;
 }
 
+bool step_request_is_busy(const char *error)
+{
+    return error != NULL && bytes_start_with(bytes_of(error), BYTES("BUSY "));
+}
+
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection)
 {
     return client_node_count_closed(step_request_connection(operation, node, connection));

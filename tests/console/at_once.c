@@ -240,6 +240,27 @@ Test(console_at_once, a_slot_that_is_open_toward_a_third_node_is_not_moved, CASE
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), a);
 }
 
+/* The move is atomic until the source refuses that because of the open slot. */
+Test(console_at_once, a_slot_that_is_diverted_during_a_move_is_not_opened, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1], *c = cluster->nodes[2];
+    const char *output = scratch_path("reshard.out");
+    int status;
+    slotctl_add_ballast(cluster, 0);
+    slotctl_add_ballast(cluster, 1);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 0-1 --move-method atomic --rate 1000 --yes",
+            node_port(a), node_port(b)));
+    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    node_expect(c, "OK", "CLUSTER SETSLOT 1 IMPORTING %s", node_id(a));
+    node_expect(a, "OK", "CLUSTER SETSLOT 1 MIGRATING %s", node_id(c));
+    waitpid(pid, &status, 0);
+    cr_expect_not_null(
+        strstr(file_read(output, NULL), "to a third node"), "%s", file_read(output, NULL));
+    cr_expect_eq(node_integer(a, "DBSIZE"), SLOTCTL_BALLAST);
+}
+
 /* The other move has the highest token, and has had time to stop. */
 Test(console_at_once, one_of_two_moves_that_have_begun_continues, CASE_TEST)
 {

@@ -819,10 +819,12 @@ static void two_consoles_do_not_work_on_the_same_slots(void)
     const char *line = "-p %d reshard --to %d --range %s --yes";
     cr_expect_eq(elsewhere(scratch_printf(line, port, other, "280-400")), 1);
     cr_expect(slotctl_printed("another slotctl is moving the same slots"), "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-299", pid)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(":%d/", pid)) && slotctl_printed(":0-299"), "%s",
+        slotctl_output);
     const char *dry = "-p %d reshard --to %d --range %s --dry-run";
     cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "280-400")), 0);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-299", pid)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(":%d/", pid)) && slotctl_printed(":0-299"), "%s",
+        slotctl_output);
     cr_expect_eq(
         elsewhere(scratch_printf(line, port, other, "4011-4020")), 0, "%s", slotctl_output);
     kill(pid, SIGCONT);
