@@ -58,6 +58,14 @@ static bool config_loss_affects_sync(const struct model *model, int primary, con
     return secret_words_is_directive(directive);
 }
 
+static bool config_loss_may_reconnect(
+    const struct model *model, int replica, int primary, const char *directive, const json_t *to)
+{
+    return config_loss_affects_sync(model, primary, directive) &&
+           (json_object_get(to, model->nodes[replica]->id.text) != NULL ||
+               json_object_get(to, model->nodes[primary]->id.text) != NULL);
+}
+
 /* A replica may still have the last copy only because it can't synchronize. */
 static struct finding_text config_loss_describe_sync(
     const struct model *model, const char *directive, const json_t *to)
@@ -66,9 +74,8 @@ static struct finding_text config_loss_describe_sync(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        if (recovery_risks_sync(model, i) && config_loss_affects_sync(model, primary, directive) &&
-            (json_object_get(to, node->id.text) != NULL ||
-                json_object_get(to, node->primary.text) != NULL))
+        if (recovery_risks_sync(model, i) &&
+            config_loss_may_reconnect(model, i, primary, directive, to))
             text_print(text.text, sizeof text.text,
                 "%s may then synchronize, which deletes any writes that its primary lacks; see "
                 "slotctl check",
@@ -102,25 +109,51 @@ static struct finding_text config_loss_describe_election(
     return text;
 }
 
-/* A node that has lost keys may still have them in the file that it didn't load. */
+/* Whether the value may make the node replace a file that it didn't load, or end the protection of
+ * guard_check_save. */
+static bool config_loss_replaces_file(
+    const struct model *model, int index, const char *directive, const char *value)
+{
+    const struct model_node *node = model->nodes[index];
+    struct error error;
+    if (strcmp(directive, "appendonly") == 0 && strcasecmp(value, "yes") == 0)
+        return node->has_lost_keys && !model_node_is_slotd(node) &&
+               node->figures.aof == MODEL_AOF_OFF;
+    if (strcmp(directive, "appendonly") == 0 ||
+        (strcmp(directive, "save") == 0 && value[0] != '\0'))
+        return !guard_check_save(model, index, &error);
+    return false;
+}
+
+/* The node of this replica's shard whose unloaded file a sync would replace; or MODEL_NOBODY. */
+static int config_loss_find_synced_file(
+    const struct model *model, int replica, const char *directive, const json_t *to)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    struct error error;
+    if (primary == MODEL_NOBODY || node->figures.link_up ||
+        !config_loss_may_reconnect(model, replica, primary, directive, to))
+        return MODEL_NOBODY;
+    if (!guard_check_save(model, replica, &error))
+        return replica;
+    return guard_check_snapshot(model, primary, &error) ? MODEL_NOBODY : primary;
+}
+
 static struct finding_text config_loss_describe_files(
     const struct model *model, const char *directive, const json_t *to)
 {
     struct finding_text text = { "" };
-    struct error error;
     for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        const char *value = json_string_value(json_object_get(to, node->id.text));
-        if (value == NULL || !node->has_lost_keys)
-            continue;
-        if ((strcmp(directive, "appendonly") == 0 && strcasecmp(value, "yes") == 0 &&
-                !model_node_is_slotd(node) && model_node_saving(node) != MODEL_SAVES_AOF) ||
-            (strcmp(directive, "save") == 0 && value[0] != '\0' &&
-                !guard_check_save(model, i, &error)))
+        const char *value = json_string_value(json_object_get(to, model->nodes[i]->id.text));
+        int holder = value != NULL && config_loss_replaces_file(model, i, directive, value)
+                         ? i
+                         : config_loss_find_synced_file(model, i, directive, to);
+        if (holder != MODEL_NOBODY)
             text_print(text.text, sizeof text.text,
-                "%s has lost keys, and would replace an older file that may still have them; copy "
-                "its files first",
-                finding_node_name(model, i).text);
+                "keys were lost, and %s may then replace an older file that may still have them; "
+                "copy its files first",
+                finding_node_name(model, holder).text);
     }
     return text;
 }

@@ -17,8 +17,8 @@ static void findings_find_lost_keys(
     struct recovery_holder holders[RECOVERY_OTHERS_MAX];
     unsigned count = 0;
     for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
-        if (count < RECOVERY_OTHERS_MAX && recovery_has_orphaned_keys(model, i) &&
-            !recovery_is_last_copy(model, i))
+        if (count < RECOVERY_OTHERS_MAX && !recovery_is_last_copy(model, i) &&
+            (recovery_has_orphaned_keys(model, i) || recovery_is_unexamined(model, i)))
             holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, true };
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
@@ -105,6 +105,19 @@ static int findings_find_best_copy(const struct model *model, int primary, bool 
     return best;
 }
 
+/* Any way to recover the shard makes the primary replace that file. */
+static void findings_advise_on_unloaded_rdb(
+    struct finding *finding, const struct model *model, int primary)
+{
+    char then[sizeof finding->advice];
+    memcpy(then, finding->advice, sizeof then);
+    if (recovery_may_have_unloaded_rdb(model->nodes[primary]))
+        finding_advise(finding,
+            "copy the RDB file of %s now, if it has one: it wasn't loaded, and may have more keys. "
+            "Next, %s",
+            finding_node_name(model, primary).text, then);
+}
+
 /* The primary has come back without its data, and something keeps the replica from syncing with it.
  * Repairing the connection would delete the keys. */
 static void findings_find_last_copy(
@@ -147,6 +160,7 @@ static void findings_find_last_copy(
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
                 recovery_advise_on_siblings(model, index, i).text, finding->name,
                 finding_command(model, primary).text, finding->name);
+            findings_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
@@ -185,6 +199,7 @@ static void findings_find_last_copy(
             recovery_advise_on_siblings(model, index, i).text, room.text,
             room.text[0] != '\0' ? ". Then, " : "", save, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);
+        findings_advise_on_unloaded_rdb(finding, model, index);
         findings_add_deadline(finding, model->nodes[i]);
     }
 }

@@ -10,17 +10,23 @@
 #include "console/model/replica_json.h"
 #include <string.h>
 
+static int guard_primary_of(const struct model *model, int node)
+{
+    return model->nodes[node]->replica ? model_find_id(model, &model->nodes[node]->primary)
+                                       : MODEL_NOBODY;
+}
+
 /* --- keys in a file that wasn't loaded --- */
 
 bool guard_check_save(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
-    return !node->has_lost_keys || model_node_is_lost(node) || node->figures.aof == MODEL_AOF_OFF ||
-           recovery_has_rdb(node) ||
+    return !node->has_lost_keys || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
-               "%s has lost keys, and has loaded its append-only file, so its RDB file may still "
-               "have them. This could overwrite that file: copy it, if there is one, and then run "
-               "slotctl check --dismiss",
+               "keys were lost, and the RDB file of %s may still have them, because that node has "
+               "loaded its append-only file instead. This could overwrite the RDB file: copy it, "
+               "if "
+               "there is one, and then run slotctl check --dismiss",
                finding_node_name(model, index).text);
 }
 
@@ -100,8 +106,10 @@ static bool guard_check_retire(const struct model *model, int node, struct error
             "%s is migrating or trimming slots, so its keys in slots that it doesn't own can't be "
             "counted: try again when that has ended",
             finding_node_name(model, node).text);
+    int primary = guard_primary_of(model, node);
     return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error) &&
-           guard_check_save(model, node, error);
+           guard_check_save(model, node, error) &&
+           (primary == MODEL_NOBODY || guard_check_snapshot(model, primary, error));
 }
 
 /* A Redis or Valkey target that takes its slot before it hears of the election deletes the keys. */
@@ -216,12 +224,6 @@ bool guard_may_empty_slots(const struct slot_set *closed, const struct slot_set 
 }
 
 /* --- deleting the keys of a node --- */
-
-static int guard_primary_of(const struct model *model, int node)
-{
-    return model->nodes[node]->replica ? model_find_id(model, &model->nodes[node]->primary)
-                                       : MODEL_NOBODY;
-}
 
 static bool guard_has_surplus(const struct model *model, int replica)
 {
@@ -642,6 +644,22 @@ bool guard_can_move_strays(const struct model *model, int primary)
            node->health <= MODEL_HIDDEN && recovery_find_last_copy(model, primary) == MODEL_NOBODY;
 }
 
+bool guard_check_bystanders(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    bool is_keeper = recovery_risks_sync(model, replica);
+    if (model_node_is_lost(model->nodes[primary]))
+        return true;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != replica && guard_primary_of(model, i) == primary &&
+            recovery_risks_sync(model, i) && (!is_keeper || recovery_is_unexamined(model, i)))
+            return error_set(error,
+                "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
+                "check advises, and then add --accept-loss",
+                finding_node_name(model, i).text, finding_node_name(model, replica).text);
+    return is_keeper || guard_check_save(model, primary, error); /* a last copy must not wait */
+}
+
 /* Without its primary, a replica takes over with what it has. */
 static bool guard_check_take_over(
     const struct model *model, const struct guard_request *request, struct error *error)
@@ -709,13 +727,8 @@ static bool guard_check_take_over(
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.can_be_elected ? "force" : "takeover");
-    int keeper = model_find_replica(model, primary, recovery_risks_sync);
-    if (keeper != MODEL_NOBODY && !request->accepts_loss &&
-        !model_node_is_lost(model->nodes[primary]) && !recovery_risks_sync(model, request->node))
-        return error_set(error,
-            "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
-            "check advises, and then add --accept-loss",
-            finding_node_name(model, keeper).text, finding_node_name(model, request->node).text);
+    if (!request->accepts_loss && !guard_check_bystanders(model, request->node, primary, error))
+        return false;
     struct error first;
     if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
         return error_set(error,
@@ -752,8 +765,9 @@ bool guard_permits(
 {
     int node = request->node, peer = request->peer;
     bool has_peer = request->action != GUARD_DISCARD && request->action != GUARD_RETIRE;
-    if (((has_peer || !model->nodes[node]->replica) && !guard_check_polled(model, node, error)) ||
-        (has_peer && request->action != GUARD_TAKE_OVER && !guard_check_polled(model, peer, error)))
+    if (request->action != GUARD_TAKE_OVER && (has_peer || !model->nodes[node]->replica) &&
+        (!guard_check_polled(model, node, error) ||
+            (has_peer && !guard_check_polled(model, peer, error))))
         return false;
     if (!has_peer && recovery_is_isolated_with_writes(model, node))
         return error_set(error,
@@ -764,9 +778,10 @@ bool guard_permits(
     if (request->action == GUARD_DISCARD)
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)
-        return guard_check_overwrite(model, request, error) && guard_check_save(model, peer, error);
+        return guard_check_overwrite(model, request, error) &&
+               guard_check_save(model, node, error) && guard_check_save(model, peer, error);
     if (request->action == GUARD_FOLLOW)
-        return guard_check_follow(model, request, error) &&
+        return guard_check_follow(model, request, error) && guard_check_save(model, node, error) &&
                guard_check_snapshot(model, peer, error);
     if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||

@@ -53,7 +53,12 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
  * primary lacks. guard_permits includes this. */
 bool guard_check_followers(const struct model *model, int primary, struct error *error);
 
-/* Whether the node may write its RDB file. It may not while that file may have keys that the node
+/* Whether the replica can take over from a running primary without its consent, although the other
+ * nodes of the shard will then synchronize. guard_permits checks this without accepts_loss. */
+bool guard_check_bystanders(
+    const struct model *model, int replica, int primary, struct error *error);
+
+/* Whether the node may write its RDB file. It may not while that file may have keys that its shard
  * has lost (has_lost_keys). guard_permits includes this. */
 bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */

@@ -297,7 +297,7 @@ struct model_node {
         bool trusted;   /* see peer_console.h; only then is changed_at set */
     } announcer;
     bool is_partly_known; /* it answers, but several polls in a row have ended halfway */
-    bool has_lost_keys;   /* a loss that nobody has dismissed names it; see last_seen_update */
+    bool has_lost_keys;   /* its files may have keys of a loss that isn't dismissed yet */
     unsigned refused;     /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */

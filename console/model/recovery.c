@@ -20,11 +20,18 @@ bool recovery_saves_nothing(const struct model_node *node)
     return model_node_saving(node) == MODEL_SAVES_NOTHING;
 }
 
-/* Before its first save, a node reports its start time instead. */
-bool recovery_has_rdb(const struct model_node *node)
+/* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first
+ * one, nodes report their start time instead. */
+static bool recovery_has_rdb(const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
     return figures->saved_at > figures->clock_us / 1000000 - figures->uptime + 1;
+}
+
+bool recovery_may_have_unloaded_rdb(const struct model_node *node)
+{
+    return finding_has_figures(node) && node->figures.aof > MODEL_AOF_OFF &&
+           !recovery_has_rdb(node);
 }
 
 enum recovery_disk recovery_disk_of(const struct model_node *node)

@@ -162,8 +162,9 @@ int recovery_find_last_copy(const struct model *model, int primary);
 /* Whether this node saves neither an RDB file nor an append-only file. False if that isn't
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);
-/* Whether it has written an RDB file since its start, for BGSAVE or a replica. */
-bool recovery_has_rdb(const struct model_node *node);
+/* Whether it may have an RDB file that it has neither loaded nor replaced: a node with an
+ * append-only file loads only that. */
+bool recovery_may_have_unloaded_rdb(const struct model_node *node);
 enum recovery_disk recovery_disk_of(const struct model_node *node);
 /* Whether the process of a node that doesn't answer may still exist. Once the listen queue of a
  * process that hangs is full, it can't be distinguished from a host that is down. */

@@ -198,14 +198,21 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     return changed;
 }
 
+/* A replica that hasn't connected since its start has its own files from before the loss. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
 {
     for (size_t i = 0; i < model->node_count; i++)
         model->nodes[i]->has_lost_keys = false;
     for (unsigned i = 0; i < losses->count; i++) {
         int node = model_find_id(model, &losses->events[i].node);
-        if (node != MODEL_NOBODY && node_id_is_set(&losses->events[i].node))
-            model->nodes[node]->has_lost_keys = true;
+        if (node == MODEL_NOBODY || !node_id_is_set(&losses->events[i].node))
+            continue;
+        model->nodes[node]->has_lost_keys = true;
+        for (size_t n = 0; n < model->node_count; n++) {
+            struct model_node *other = model->nodes[n];
+            other->has_lost_keys |= other->replica && other->shard == model->nodes[node]->shard &&
+                                    !other->figures.link_up && other->figures.link_down_for < 0;
+        }
     }
 }
 

@@ -199,9 +199,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         plan->steps[0].accepts_loss =
             accepts_loss &&
-            (endangers || is_replaced ||
-                (!model_node_is_lost(model->nodes[primary]) &&
-                    model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY) ||
+            (endangers || is_replaced || !guard_check_bystanders(model, replica, primary, &first) ||
                 recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
@@ -209,6 +207,12 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         plan->steps[0].peer_empty =
             !plan->steps[0].peer_lost && model->nodes[primary]->figures.keys == 0;
+        if (recovery_is_last_copy(model, replica) &&
+            recovery_may_have_unloaded_rdb(model->nodes[primary]))
+            plan_note(plan,
+                "first copy the RDB file of %s, if it has one: it may have more keys, and will be "
+                "replaced",
+                plan->nodes[from].name);
         if (recovery.other_count > 0)
             plan_note(plan, "first %s",
                 recovery_backup_describe(model, recovery.others, recovery.other_count).text);

@@ -733,7 +733,8 @@ Test(console_recovery, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dism
     const char *commands[] = { scratch_printf("backup %s", scratch_path("backup")),
         scratch_printf("add %s --to %d", node_address(spare), port),
         scratch_printf("replace %d %s", port, node_address(spare)),
-        scratch_printf("rebalance --weight %d=0", port), "config set save '1 0'" };
+        scratch_printf("rebalance --weight %d=0", port), "config set save '1 0'",
+        "config set appendonly no" };
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
                       slotctl_printed("may still have them"),

@@ -288,6 +288,7 @@ Test(console_findings_json, plans_state_what_may_happen_to_documents)
         "7003 has no JSON module, and may become a replica");
 
     model->nodes[primary]->figures_at = 0;
+    model->nodes[primary]->contact = MODEL_CLIENTS_FULL;
     expect_note(
         plan_failover(model, plain, PLAN_FAILOVER_PLAIN, &plan, &error), &plan, "can't tell");
 }

@@ -63,6 +63,20 @@ Test(console_last_copy, a_replica_is_saved_before_a_primary_that_cannot_save)
     }
 }
 
+Test(console_last_copy, an_rdb_file_that_the_primary_has_not_loaded_is_copied_first)
+{
+    static const char info[] = "master_replid:new\r\nuptime_in_seconds:15\r\naof_enabled:%d\r\n"
+                               "server_time_usec:1015000000\r\nrdb_last_save_time:%d\r\n";
+    outage_set_replica(model, 307, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    for (int state = 0; state < 3; state++) { /* no AOF; an AOF; an AOF, and a save */
+        fake_cluster_say(model, 7001, scratch_printf(info, state > 0, state == 2 ? 1010 : 1000));
+        fake_cluster_update(model);
+        const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+        cr_expect_eq(
+            strstr(advice, "copy the RDB file of 7001") == advice, state == 1, "%s", advice);
+    }
+}
+
 /* The sync may be failing again and again, for example because a disk is full. */
 Test(console_last_copy, a_last_copy_counts_until_its_sync_has_replaced_it)
 {
