@@ -30,6 +30,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/model.h"
 #include "console/model/permission.h"
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
@@ -422,6 +423,38 @@ static void step_crossing_on_clients(
     step_crossing_answered(operation);
 }
 
+static void step_crossing_on_jobs(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    bool is_target = step_crossing_end_of(operation, node) == CROSSING_TARGET;
+    struct migration_job job;
+    step_crossing_note_error(operation, node, reply, error);
+    for (size_t i = 0; error == NULL && i < reply->elements; i++) {
+        migration_job_read(reply->element[i], &job);
+        if (!job.runs || job.is_export != is_target)
+            continue;
+        step_crossing_write_found(operation, node, "CLUSTER MIGRATION task", job.name);
+        crossing->sure = crossing->must_yield = true;
+    }
+    step_crossing_answered(operation);
+}
+
+/* An atomic migration needs no client, and opens no slot. Only Redis lets one cross a move. */
+static void step_crossing_ask_jobs(struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    int index = model_find_id(model, &operation->plan.nodes[node].id);
+    const struct bytes *argv;
+    if (index == MODEL_NOBODY ||
+        migration_job_commands(&model->nodes[index]->figures) != MIGRATION_REDIS)
+        return;
+    size_t argc = migration_job_list_command(MIGRATION_REDIS, &argv);
+    operation->move->crossing.unanswered++;
+    step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
+        step_crossing_limit(operation, node), step_crossing_on_jobs, NULL, argv, argc);
+}
+
 /* Marks the open slots that the source is moving, or has moved, to a third node. The target would
  * still take them, and that node would then delete their keys. Also finds such a slot that hasn't
  * been opened yet: some of its keys would be left on that node. */
@@ -478,11 +511,13 @@ static void step_crossing_on_nodes(
         model_view_free(&view);
     }
     if (!crossing->target_hangs &&
-        (crossing->open[end] || !crossing->begun || crossing->since != 0 || crossing->has_listed))
+        (crossing->open[end] || !crossing->begun || crossing->since != 0 || crossing->has_listed)) {
+        step_crossing_ask_jobs(operation, node);
         step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_crossing_limit(operation, node), step_crossing_on_clients, NULL, list, 2);
-    else
+    } else {
         step_crossing_answered(operation);
+    }
 }
 
 static void step_crossing_look(struct operation *operation)

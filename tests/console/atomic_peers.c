@@ -374,6 +374,29 @@ Test(atomic_peers, hidden_keys_of_redis_are_counted_after_its_migration, LONG_TE
     cr_expect(slotctl_printed("has 1 key in slots that it doesn't own"), "%s", slotctl_output);
 }
 
+/* No slotctl is attached to that migration. */
+Test(atomic_peers, a_move_waits_while_redis_imports_atomically_to_its_source, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 0, config);
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1], *c = cluster->nodes[2];
+    const char *output = scratch_path("output");
+    int status;
+    cluster_fill(cluster, "{b}", 100); /* slot 3300 */
+    node_expect(a, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    cr_assert_neq(node_text(b, "CLUSTER MIGRATION IMPORT 3300 3300")[0], '-');
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d reshard --to %d --range 6000 --move-method keys --yes",
+                    node_port(c), node_port(c)));
+    wait_until(LIMIT,
+        slotctl_has_ended(pid) ||
+            (file_exists(output) && strstr(file_read(output, NULL), "CLUSTER MIGRATION task")));
+    cr_expect_eq(cluster_owner_of_slot(cluster, 6000), b, "%s", file_read(output, NULL));
+    node_text(b, "CLUSTER MIGRATION CANCEL ALL");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
+
 /* Redis would repeat it forever, and move the slots whenever the cause is gone. */
 Test(atomic_peers, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
 {
