@@ -163,6 +163,40 @@ static void resume_warn_of_refilled(struct cli *cli, const json_t *about)
         name.text, name.text);
 }
 
+struct resume_nodes {
+    const struct model *model;
+    const json_t *ids; /* as keys */
+};
+
+/* Whether none of the operation's nodes is migrating slots atomically. */
+static bool resume_are_idle(void *context)
+{
+    const struct resume_nodes *nodes = context;
+    for (size_t i = 0; i < nodes->model->node_count; i++) {
+        const struct model_node *node = nodes->model->nodes[i];
+        if (finding_has_figures(node) && json_object_get(nodes->ids, node->id.text) != NULL &&
+            (node->figures.exporting_slots > 0 || node->active_tasks > 0))
+            return false;
+    }
+    return true;
+}
+
+/* An atomic migration continues without slotctl, and would move its slots after they were found to
+ * be in place. Returns an exit code. */
+static int resume_await_migrations(struct cli *cli, const struct operation_entry *entry)
+{
+    enum { LIMIT_MS = 60000 };
+    struct resume_nodes nodes = { cli->model, json_object_get(entry->about, "nodes") };
+    if (resume_are_idle(&nodes))
+        return CLI_DONE;
+    cli_announce(cli, "waiting for an atomic slot migration to finish");
+    if (!client_run_until(cli->client, resume_are_idle, &nodes, LIMIT_MS))
+        return cli_fail(cli, CLI_PROBLEM,
+            "an atomic slot migration is still running: wait for it, or cancel it, and then try "
+            "again; slotctl check shows it");
+    return cli_model(cli) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -267,8 +301,12 @@ static int resume_one(
     resume_print_entry(cli, entry);
     if (entry->running)
         return cli_fail(cli, CLI_PROBLEM, "this operation is still running");
+    bool back = arguments->values[RESUME_BACK] != NULL;
+    int code = back ? resume_await_migrations(cli, entry) : CLI_DONE;
+    if (code != CLI_DONE)
+        return code;
     if (arguments->values[RESUME_FORGET] == NULL)
-        return resume_run_lines(cli, entry, arguments->values[RESUME_BACK] != NULL);
+        return resume_run_lines(cli, entry, back);
     return cli->options.dry_run || operation_file_remove(entry->number, &error)
                ? CLI_DONE
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

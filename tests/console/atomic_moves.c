@@ -192,6 +192,27 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
 }
 
+Test(atomic_moves, undo_waits_for_the_migration_of_a_killed_slotctl, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, config);
+    struct node *source = cluster->nodes[0];
+    const char *output = scratch_path("back");
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    pid_t pid = start_reshard(cluster, scratch_path("output"));
+    wait_until(LIMIT, has_job(source, "snapshotting"));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    pid = slotctl_start(output, scratch_printf("-p %d resume 1 --back --yes", node_port(source)));
+    wait_until(LIMIT,
+        slotctl_has_ended(pid) ||
+            (file_exists(output) && strstr(file_read(output, NULL), "waiting for an atomic")));
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
+    wait_until(LIMIT, has_job(source, "success"));
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), source, "%s", file_read(output, NULL));
+}
+
 /* As after an import whose claim came too late: the node returns with a copy of two slots, in which
  * their owner has deleted a key. */
 Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
