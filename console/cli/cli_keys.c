@@ -175,7 +175,8 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     if (keys->refusal[0] != '\0')
         return;
     address_format(where, &request->owner);
-    bool has_reason = reply_bad_format_reason(why).len > 0;
+    bool has_reason =
+        reply_bad_format_reason(why).len > 0 || bytes_start_with(why, BYTES("NOPERM"));
     error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
         type, has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
         BYTES_SHOWN(why, 120));
@@ -188,6 +189,13 @@ int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys)
     return cli_fail(cli, CLI_PROBLEM, "%s key%s refused: %s\n%s",
         format_count(&count, keys->refused.count), keys->refused.count == 1 ? "" : "s",
         keys->refused.names, keys->refusal);
+}
+
+/* Other errors are about the node, or about the command. */
+static bool cli_keys_is_about_key(const redisReply *reply)
+{
+    return reply_error_is(reply, "ERR") ||
+           (reply_error_is(reply, "NOPERM") && strstr(reply->str, "to access") != NULL);
 }
 
 /* Returns whether the request is to be sent again. */
@@ -211,8 +219,7 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
         keys->bytes += (int64_t)request->payload.len;
     } else if (reply_error_is(reply, "BUSYKEY")) {
         cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
-    } else if (reply_error_is(reply, "ERR") && request->payload.len > 0) {
-        /* Other codes are about the node, not the value. */
+    } else if (request->payload.len > 0 && cli_keys_is_about_key(reply)) {
         cli_keys_refuse(request, text);
     } else {
         char where[ADDRESS_TEXT_MAX];
