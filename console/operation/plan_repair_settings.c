@@ -156,7 +156,8 @@ bool plan_repair_maxclients(const struct repair *repair)
             plan_add_node(repair->plan, model, i);
     plan_note(repair->plan, "if clients leak connections, this only buys time to find them");
     /* More clients than the limit are connected if it has been lowered. */
-    int64_t needed = full->figures.clients > limit ? full->figures.clients : limit;
+    int64_t connections = model_node_count_connections(full);
+    int64_t needed = connections > limit ? connections : limit;
     return plan_repair_set(repair, "maxclients", "%lld", (long long)(2 * needed));
 }
 
