@@ -1,6 +1,10 @@
 /* down: stops the nodes that up has started. */
 #include "console/cli/cli_plan.h"
 #include "console/cli/up.h"
+#include "console/client/client.h"
+#include "console/model/guard.h"
+#include "console/model/poll.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/local.h"
 
 enum { DOWN_DIR };
@@ -11,6 +15,31 @@ static int down_check(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(
             cli, CLI_USAGE, "down needs --dir DIR: the directory that was passed to up");
     return CLI_DONE;
+}
+
+/* A node with save rules writes its RDB file when it shuts down. Nodes that don't answer are
+ * stopped regardless. Returns an exit code. */
+static int down_check_files(struct cli *cli, const char *dir, const uint16_t *ports, size_t count)
+{
+    struct address nodes[LOCAL_NODES_MAX];
+    struct error error;
+    bool permitted = true;
+    if (count == 0)
+        return CLI_DONE;
+    for (size_t i = 0; i < count; i++)
+        nodes[i] = (struct address){ .ip = "127.0.0.1",
+            .port = local_client_port(dir, ports[i], client_tls(cli->client) != NULL) };
+    struct model *model = model_new(cli->client, nodes, count, NULL);
+    if (model_poll_refresh(model, &error))
+        last_seen_update(model, false);
+    for (size_t i = 0; i < count && permitted; i++) {
+        int node = model_find_address(model, &nodes[i]);
+        permitted = node == MODEL_NOBODY ||
+                    model->nodes[node]->settings.values[SETTING_SAVE][0] == '\0' ||
+                    guard_check_save(model, node, &error);
+    }
+    model_free(model);
+    return permitted ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 static int down_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -28,6 +57,8 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
     if (!cli_plan_confirm(cli, "Stop them?"))
         return CLI_NOT_CONFIRMED;
     int code = up_connect(cli, dir);
+    if (code == CLI_DONE)
+        code = down_check_files(cli, dir, ports, count);
     if (code != CLI_DONE)
         return code;
     for (size_t i = 0; i < count; i++) {

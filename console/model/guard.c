@@ -21,13 +21,15 @@ static int guard_primary_of(const struct model *model, int node)
 bool guard_check_save(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
-    return !node->has_lost_keys || !recovery_may_have_unloaded_rdb(node) ||
+    bool is_suspect = node->misses_keys || recovery_find_last_copy(model, index) != MODEL_NOBODY;
+    return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
-               "keys were lost, and the RDB file of %s may still have them, because that node has "
-               "loaded its append-only file instead. This could overwrite the RDB file: copy it, "
-               "if "
-               "there is one, and then run slotctl check --dismiss",
-               finding_node_name(model, index).text);
+               "keys are missing, and the RDB file of %s may still have them, because that node "
+               "has loaded its append-only file instead. This could overwrite the RDB file: copy "
+               "it, if there is one, and then %s",
+               finding_node_name(model, index).text,
+               is_suspect ? "repair the other findings of slotctl check first"
+                          : "run slotctl check --dismiss");
 }
 
 bool guard_check_snapshot(const struct model *model, int index, struct error *error)

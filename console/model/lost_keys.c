@@ -421,7 +421,7 @@ static enum lost_keys_result lost_keys_decide(
         return LOST_KEYS_NONE;
     return (model->open > 0 && lost_keys_count_left(&owner->last_seen, node) > 0) ||
                    lost_keys_is_pending(model, &owner->last_seen, node)
-               ? LOST_KEYS_UNDECIDED
+               ? LOST_KEYS_MISSING
                : LOST_KEYS_LOST;
 }
 
@@ -434,7 +434,7 @@ static bool lost_keys_is_awaited(const struct model *model, int index)
     for (size_t i = 0;
          former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++)
         if (lost_keys_find_last_owner(model, model->nodes[i]) == former)
-            return lost_keys_decide(model, model->nodes[i]) == LOST_KEYS_UNDECIDED;
+            return lost_keys_must_wait(lost_keys_decide(model, model->nodes[i]));
     return false;
 }
 

@@ -16,8 +16,13 @@ bool lost_keys_are_in_doubt(const struct model *model);
 enum lost_keys_result {
     LOST_KEYS_NONE,      /* or none that is distinguishable from deletions by clients */
     LOST_KEYS_UNDECIDED, /* the comparison has to be repeated later */
+    LOST_KEYS_MISSING,   /* the same, but keys are missing now */
     LOST_KEYS_LOST,
 };
+static inline bool lost_keys_must_wait(enum lost_keys_result result)
+{
+    return result == LOST_KEYS_UNDECIDED || result == LOST_KEYS_MISSING;
+}
 /* The lowest slot of the node; 0 if it has none. */
 unsigned lost_keys_first_slot(const struct model_node *node);
 /* Whether the node has the slots that were seen, judging by their number and the lowest one. */

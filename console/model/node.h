@@ -298,6 +298,7 @@ struct model_node {
     } announcer;
     bool is_partly_known; /* it answers, but several polls in a row have ended halfway */
     bool has_lost_keys;   /* its files may have keys of a loss that isn't dismissed yet */
+    bool misses_keys;     /* the same for a loss that may yet be reported; see LOST_KEYS_MISSING */
     unsigned refused;     /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */

@@ -313,7 +313,8 @@ bool last_seen_update(struct model *model, bool reports)
             lost_keys_compare(model, i, losses.events, losses.count, &loss);
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
-        if (result != LOST_KEYS_UNDECIDED)
+        model->nodes[i]->misses_keys = result == LOST_KEYS_MISSING;
+        if (!lost_keys_must_wait(result))
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);

@@ -2,6 +2,7 @@
  * a network partition. No node runs. */
 #include "console/model/build.h"
 #include "console/model/clocks.h"
+#include "console/model/guard.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
@@ -72,6 +73,8 @@ Test(console_last_copy, an_rdb_file_that_the_primary_has_not_loaded_is_copied_fi
         fake_cluster_say(model, 7001, scratch_printf(info, state > 0, state == 2 ? 1010 : 1000));
         fake_cluster_update(model);
         const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+        struct error error;
+        cr_expect_eq(guard_check_save(model, fake_cluster_find(model, 7001), &error), state != 1);
         cr_expect_eq(
             strstr(advice, "copy the RDB file of 7001") == advice, state == 1, "%s", advice);
     }

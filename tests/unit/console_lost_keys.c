@@ -299,7 +299,7 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
     fake_cluster_say(model, 7005,
         "role:slave\r\nmaster_link_status:down\r\n"
         "master_link_down_since_seconds:1\r\ndb0:keys=5461,expires=0\r\n");
-    cr_expect_eq(compare(&loss), LOST_KEYS_UNDECIDED, "a replica may still take over");
+    cr_expect_eq(compare(&loss), LOST_KEYS_MISSING, "a replica may still take over");
 }
 
 /* 7004 was the primary when it was last seen, and 7001 has taken over. */
