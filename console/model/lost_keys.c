@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/open_slots.h"
 #include "console/model/recovery.h"
 #include <math.h>
 #include <string.h>
@@ -419,10 +420,17 @@ static enum lost_keys_result lost_keys_decide(
         recovery_count_rolled_back(&owner->last_seen, node) > 0;
     if (!has_rolled_back && !lost_keys_are_missing(model, &owner->last_seen, node))
         return LOST_KEYS_NONE;
-    return (model->open > 0 && lost_keys_count_left(&owner->last_seen, node) > 0) ||
-                   lost_keys_is_pending(model, &owner->last_seen, node)
-               ? LOST_KEYS_MISSING
-               : LOST_KEYS_LOST;
+    return lost_keys_is_pending(model, &owner->last_seen, node) ? LOST_KEYS_MISSING
+                                                                : LOST_KEYS_LOST;
+}
+
+/* Whether some of the node's keys may be on the target of an open slot. */
+static bool lost_keys_may_have_moved(const struct model *model, const struct model_node *node)
+{
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        if (slot_set_has(&node->slots, s) && open_slots_has(model, s))
+            return true;
+    return false;
 }
 
 /* Whether what was seen of a node without slots is still needed for comparison with a primary. */
@@ -466,14 +474,17 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                                            : "took over";
     unseen -= restarted ? uptime : 0;
     /* Its history ends too early. Clients may still have caused a smaller difference. */
-    bool certain =
-        lost_keys_shared_offset(seen, node) >= 0 && lost_keys_has_shrunk(model, seen, node, 0);
+    bool may_have_moved =
+        lost_keys_may_have_moved(model, node) && lost_keys_count_left(seen, node) > 0;
+    bool certain = !may_have_moved && lost_keys_shared_offset(seen, node) >= 0 &&
+                   lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
     bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
                            seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
-    const char *doubt = may_have_loaded ? ", unless they were loaded from an append-only file"
-                                        : ", unless they had expired or been deleted";
+    const char *doubt = may_have_loaded  ? ", unless they were loaded from an append-only file"
+                        : may_have_moved ? ", unless they had been migrated or deleted"
+                                         : ", unless they had expired or been deleted";
     *loss = lost_keys_event(&node->id, model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,

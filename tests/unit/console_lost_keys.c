@@ -273,7 +273,7 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
     fake_cluster_say(
         model, 7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a failover, a restart and new keys");
-    come_back(restarted);
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=9,expires=0");
     model->open = 1;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a slot is open");
     heir = come_back(
