@@ -175,7 +175,8 @@ static bool resume_are_idle(void *context)
     for (size_t i = 0; i < nodes->model->node_count; i++) {
         const struct model_node *node = nodes->model->nodes[i];
         if (finding_has_figures(node) && json_object_get(nodes->ids, node->id.text) != NULL &&
-            (node->figures.exporting_slots > 0 || node->active_tasks > 0))
+            (node->figures.exporting_slots > 0 || node->figures.export_memory > 0 ||
+                node->active_tasks > 0))
             return false;
     }
     return true;
@@ -187,6 +188,17 @@ static int resume_await_migrations(struct cli *cli, const struct operation_entry
 {
     enum { LIMIT_MS = 60000 };
     struct resume_nodes nodes = { cli->model, json_object_get(entry->about, "nodes") };
+    if (json_string_length(json_object_get(entry->about, "slots")) == 0)
+        return CLI_DONE;
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        if (node->slot_count > 0 && json_object_get(nodes.ids, node->id.text) != NULL &&
+            !finding_has_figures(node) && node->contact != MODEL_PORT_CLOSED)
+            return cli_fail(cli, CLI_PROBLEM,
+                "slotctl can't tell whether %s is still migrating slots, because it doesn't answer "
+                "INFO: see slotctl check, and then try again",
+                finding_node_name(cli->model, i).text);
+    }
     if (resume_are_idle(&nodes))
         return CLI_DONE;
     cli_announce(cli, "waiting for an atomic slot migration to finish");

@@ -423,12 +423,34 @@ static void step_crossing_on_clients(
     step_crossing_answered(operation);
 }
 
+/* The number of tasks doesn't show their direction. */
+static void step_crossing_on_task_count(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    struct bytes info;
+    step_crossing_note_error(operation, node, reply, error);
+    if (error == NULL && reply_text(reply, &info) &&
+        reply_field_number(info, "cluster_slot_migration_active_tasks", 0) > 0) {
+        snprintf(crossing->found, sizeof crossing->found,
+            "%s is running an atomic migration, and a node that exports slots while it imports "
+            "others can lose keys",
+            step_node_name(operation, node));
+        crossing->sure = crossing->must_yield = true;
+    }
+    step_crossing_answered(operation);
+}
+
 static void step_crossing_on_jobs(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct move_crossing *crossing = &operation->move->crossing;
     bool is_target = step_crossing_end_of(operation, node) == CROSSING_TARGET;
     struct migration_job job;
+    if (permission_is_denial(reply)) {
+        step_ask_words(operation, node, step_crossing_on_task_count, NULL, "CLUSTER", "INFO", NULL);
+        return;
+    }
     step_crossing_note_error(operation, node, reply, error);
     for (size_t i = 0; error == NULL && i < reply->elements; i++) {
         migration_job_read(reply->element[i], &job);

@@ -392,6 +392,11 @@ Test(atomic_peers, a_move_waits_while_redis_imports_atomically_to_its_source, LO
         slotctl_has_ended(pid) ||
             (file_exists(output) && strstr(file_read(output, NULL), "CLUSTER MIGRATION task")));
     cr_expect_eq(cluster_owner_of_slot(cluster, 6000), b, "%s", file_read(output, NULL));
+    node_expect(b, "OK", "ACL SETUSER default -cluster|migration");
+    int64_t checks = node_calls(b, "client|list");
+    wait_until(LIMIT, slotctl_has_ended(pid) || node_calls(b, "client|list") >= checks + 4);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 6000), b, "%s", file_read(output, NULL));
+    node_expect(b, "OK", "ACL SETUSER default +@all");
     node_text(b, "CLUSTER MIGRATION CANCEL ALL");
     waitpid(pid, &status, 0);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
