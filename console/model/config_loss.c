@@ -151,8 +151,8 @@ static struct finding_text config_loss_describe_files(
                          : config_loss_find_synced_file(model, i, directive, to);
         if (holder != MODEL_NOBODY)
             text_print(text.text, sizeof text.text,
-                "keys are missing, and %s may then replace an older file that may still have them; "
-                "copy its files first",
+                "keys are missing, and nodes such as %s may then replace older files that may "
+                "still have them; first copy the files of all nodes of the affected shards",
                 finding_node_name(model, holder).text);
     }
     return text;

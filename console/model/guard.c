@@ -26,7 +26,7 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
            error_set(error,
                "keys are missing, and the RDB file of %s may still have them, because that node "
                "has loaded its append-only file instead. This could overwrite the RDB file: copy "
-               "it, if there is one, and then %s",
+               "those of all nodes in its shard, and then %s",
                finding_node_name(model, index).text,
                is_suspect ? "repair the other findings of slotctl check first"
                           : "run slotctl check --dismiss");

@@ -198,7 +198,7 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     return changed;
 }
 
-/* A replica that hasn't connected since its start has its own files from before the loss. */
+/* Any node of the shard may have files from before the loss, as a former primary does. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
 {
     for (size_t i = 0; i < model->node_count; i++)
@@ -208,11 +208,8 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
         if (node == MODEL_NOBODY || !node_id_is_set(&losses->events[i].node))
             continue;
         model->nodes[node]->has_lost_keys = true;
-        for (size_t n = 0; n < model->node_count; n++) {
-            struct model_node *other = model->nodes[n];
-            other->has_lost_keys |= other->replica && other->shard == model->nodes[node]->shard &&
-                                    !other->figures.link_up && other->figures.link_down_for < 0;
-        }
+        for (size_t n = 0; n < model->node_count && model->nodes[node]->shard >= 0; n++)
+            model->nodes[n]->has_lost_keys |= model->nodes[n]->shard == model->nodes[node]->shard;
     }
 }
 
