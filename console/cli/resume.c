@@ -149,6 +149,17 @@ static const char *resume_find_gone(const struct model *model, json_t *about, co
     return NULL;
 }
 
+static int resume_fail_gone(
+    struct cli *cli, const struct operation_entry *entry, const char *gone, bool back)
+{
+    return cli_fail(cli, CLI_PROBLEM,
+        "this operation can't be %s, because node %.8s is no longer in the cluster. If it is "
+        "still running, it may have keys: bring it back with slotctl fix. Otherwise run the "
+        "command yourself with another node; slotctl resume %u --forget removes the operation "
+        "from the list",
+        back ? "undone" : "finished", gone, entry->number);
+}
+
 /* resume moves only the slots of the original plan, not those that a node has received since. */
 static void resume_warn_of_refilled(struct cli *cli, const json_t *about)
 {
@@ -182,14 +193,19 @@ static bool resume_are_idle(void *context)
     return true;
 }
 
-/* An atomic migration continues without slotctl, and would move its slots after they were found to
- * be in place. Returns an exit code. */
-static int resume_await_migrations(struct cli *cli, const struct operation_entry *entry)
+/* Slots may only seem to be in place: a forgotten target may have some of their keys, and an atomic
+ * migration continues without slotctl. Returns an exit code. */
+static int resume_prepare_undo(struct cli *cli, const struct operation_entry *entry)
 {
     enum { LIMIT_MS = 60000 };
     struct resume_nodes nodes = { cli->model, json_object_get(entry->about, "nodes") };
     if (json_string_length(json_object_get(entry->about, "slots")) == 0)
         return CLI_DONE;
+    json_t *lines = operation_about_commands(entry->about, false, cli->model);
+    const char *gone = resume_find_gone(cli->model, entry->about, lines);
+    json_decref(lines);
+    if (gone != NULL)
+        return resume_fail_gone(cli, entry, gone, true);
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         const struct model_node *node = cli->model->nodes[i];
         if (node->slot_count > 0 && json_object_get(nodes.ids, node->id.text) != NULL &&
@@ -254,12 +270,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         resume_warn_of_refilled(cli, entry->about);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)
-        code = cli_fail(cli, CLI_PROBLEM,
-            "this operation can't be %s, because node %.8s is no longer in the cluster. If it is "
-            "still running, it may have keys: bring it back with slotctl fix. Otherwise run the "
-            "command yourself with another node; slotctl resume %u --forget removes the operation "
-            "from the list",
-            back ? "undone" : "finished", gone, entry->number);
+        code = resume_fail_gone(cli, entry, gone, back);
     json_decref(lines);
     /* Perhaps a command named a node that is gone, has never joined, or is already in the new
      * cluster. But a move that fails after its last slot reports lost keys. */
@@ -314,7 +325,7 @@ static int resume_one(
     if (entry->running)
         return cli_fail(cli, CLI_PROBLEM, "this operation is still running");
     bool back = arguments->values[RESUME_BACK] != NULL;
-    int code = back ? resume_await_migrations(cli, entry) : CLI_DONE;
+    int code = back ? resume_prepare_undo(cli, entry) : CLI_DONE;
     if (code != CLI_DONE)
         return code;
     if (arguments->values[RESUME_FORGET] == NULL)

@@ -114,6 +114,25 @@ void members_remember(const struct model *model)
     json_decref(all);
 }
 
+void members_mark_importing(const struct node_id *id)
+{
+    struct error error;
+    size_t i;
+    bool changed = false;
+    int lock = state_file_lock();
+    json_t *all = state_file_read(members_file, &error), *entry;
+    json_array_foreach(all, i, entry)
+    {
+        json_t *member = json_object_get(entry, id->text);
+        if (json_is_false(json_object_get(member, "importing")))
+            changed |= json_object_set_new(member, "importing", json_true()) == 0;
+    }
+    if (changed && lock >= 0)
+        state_file_write(members_file, all, &error);
+    state_file_unlock(lock);
+    json_decref(all);
+}
+
 void members_mark_removed(const struct node_id *id)
 {
     struct error error;

@@ -11,6 +11,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/operation/members.h"
 #include <event2/event.h>
 #include <math.h>
 #include <stdio.h>
@@ -308,5 +309,6 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
+    members_mark_importing(&operation->plan.nodes[move->target].id);
     step_libraries_copy(operation, step_move_wait_for_gossip);
 }

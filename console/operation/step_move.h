@@ -131,7 +131,7 @@ struct move_roles {
     int64_t asked_at, known_at;
     unsigned unanswered; /* 0: no request is pending */
     unsigned rounds;     /* of requests in a row */
-    bool replaced;       /* one of them was replaced, or has restarted; the step is failing */
+    bool replaced;       /* one was replaced, restarted or forgotten; the step is failing */
     bool restarted;      /* a restart is the reported failure */
     bool target_silent;  /* it didn't answer the last request */
 };
@@ -339,6 +339,8 @@ bool step_move_replicas_missed(const struct moving_slot *slot);
  * called, and step_move_slot_take for the slots that have set awaits_roles. In an atomic batch,
  * step_check_continue is called instead. */
 bool step_roles_are_known(struct operation *operation);
+/* The failure of a move whose source has forgotten its target. */
+struct error step_roles_describe_forgotten(const struct operation *operation);
 /* Looks for a takeover in the view of any node, and sets roles.replaced. */
 void step_roles_check_view(struct operation *operation, const struct model_view *view);
 /* Fails the step if this end has a replica, and another run ID than in the plan. Its slots must

@@ -8,6 +8,9 @@
  * The same holds for a node that has restarted without its data. As a target, it would take a new
  * epoch with the next slot, and so win all slots back from the replica that has the keys.
  *
+ * A source that has forgotten the target (CLUSTER FORGET) has closed its slots, and no longer
+ * redirects clients to the keys that leave.
+ *
  * The other end of the move has heard of a failover. So both ends are asked before keys are sent
  * and before a slot gets its new owner, unless their last replies are recent. The target is always
  * asked immediately before it takes a slot, because that is the step that deletes keys. In an
@@ -96,6 +99,32 @@ void step_roles_check_view(struct operation *operation, const struct model_view 
     step_roles_check(operation, view, operation->move->target);
 }
 
+struct error step_roles_describe_forgotten(const struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    struct error error;
+    error_set(&error,
+        "%s has forgotten %s (CLUSTER FORGET), so clients can't access the keys that have moved. "
+        "Run %s fix",
+        step_node_name(operation, move->source), step_node_name(operation, move->target),
+        client_command(operation->client, &operation->plan.nodes[move->target].address).text);
+    return error;
+}
+
+static void step_roles_check_known(struct operation *operation, const struct model_view *view)
+{
+    struct step_move *move = operation->move;
+    if (!move->crossing.begun ||
+        model_view_find(view, &operation->plan.nodes[move->target].id, 0) != NULL)
+        return;
+    if (!move->failing) {
+        text_print(move->failure, sizeof move->failure, "%s",
+            step_roles_describe_forgotten(operation).text);
+        move->failed_at = move->target;
+    }
+    move->failing = move->roles.replaced = true;
+}
+
 /* If a node doesn't answer, the commands of the move itself fail. */
 static void step_roles_on_nodes(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -105,6 +134,8 @@ static void step_roles_on_nodes(
     struct error wrong;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         step_roles_check_view(operation, &view);
+        if (node == operation->move->source)
+            step_roles_check_known(operation, &view);
         model_view_free(&view);
     }
     step_roles_answered(operation);
@@ -146,13 +177,14 @@ static void step_roles_ask(struct operation *operation)
         argv, 2);
 }
 
-/* Whether source or target has a replica, and none is known to have taken over. */
+/* Whether slots are open, or source or target has a replica, and the move hasn't been stopped. */
 static bool step_roles_can_change(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
     const struct plan_node *nodes = operation->plan.nodes;
-    return !move->roles.replaced && (node_id_is_set(&nodes[move->source].replicas[0]) ||
-                                        node_id_is_set(&nodes[move->target].replicas[0]));
+    return !move->roles.replaced &&
+           (move->busy > 0 || node_id_is_set(&nodes[move->source].replicas[0]) ||
+               node_id_is_set(&nodes[move->target].replicas[0]));
 }
 
 bool step_roles_are_known(struct operation *operation)

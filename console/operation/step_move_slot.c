@@ -561,6 +561,9 @@ static void step_slot_on_released(
     bool holds_keys = reply_is_error(reply) && strstr(reply->str, "still hold keys") != NULL;
     if (holds_keys && ++slot->keys_found < CLOSE_TRIES)
         step_slot_fetch_keys(slot);
+    else if (error != NULL && (strstr(error, "Unknown node") || strstr(error, "know about node")))
+        step_move_slot_failed(
+            slot, node, "SETSLOT NODE", step_roles_describe_forgotten(operation).text);
     else if (holds_keys || step_request_is_busy(error))
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
     else if (slot->source_imports)

@@ -3,6 +3,7 @@
 #include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
@@ -565,6 +566,27 @@ static void forgotten_target_of_a_move_is_met_again(void)
 }
 
 TEST_BOTH(console_fix, forgotten_target_of_a_move_is_met_again, VARIANT_TEST)
+
+Test(console_fix, a_reshard_stops_if_its_target_is_forgotten, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    int port = node_port(source), status;
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 0 --yes %s", port, node_port(target), rate));
+    wait_until(60000, node_integer(target, "DBSIZE") > 0);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
+    waitpid(pid, &status, 0);
+    cr_expect_not_null(
+        strstr(file_read(output, NULL), "has forgotten"), "%s", file_read(output, NULL));
+    cr_expect_eq(slotctl("-p %d resume 1 --back --yes", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(node_integer(cluster_owner_of_slot(cluster, 0), "DBSIZE"), SLOTCTL_BALLAST);
+}
 
 Test(console_fix, a_forgotten_owner_is_met_again_before_its_keys_are_moved, CASE_TEST)
 {
