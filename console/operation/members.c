@@ -164,13 +164,14 @@ static bool members_is_of_cluster(const struct model *model, const struct model_
 }
 
 /* Whether the node with this view may have keys that no node of the model has. One whose shard's
- * slots all have other owners was forgotten on purpose. */
-static bool members_is_missed(const struct model *model, const struct model_view *view)
+ * slots all have other owners was forgotten on purpose, unless it has just received them. */
+static bool members_is_missed(
+    const struct model *model, const struct model_view *view, bool was_importing)
 {
     const struct model_view_node *own = model_view_own(view);
     struct slot_set slots =
         model_view_slots(view, node_id_is_set(&own->primary) ? &own->primary : &own->id);
-    bool missed = members_is_importing(view);
+    bool missed = members_is_importing(view) || (was_importing && own->range_count > 0);
     int primary =
         node_id_is_set(&own->primary) ? model_find_id(model, &own->primary) : MODEL_NOBODY;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -187,6 +188,7 @@ struct members_question {
     struct members_search *search;
     struct node_id id;
     struct client_node *node; /* owned */
+    bool was_importing;
     enum members_answer answer;
 };
 
@@ -206,10 +208,11 @@ static void members_on_answer(void *context, struct client_answer *answer)
     if (answer->reply == NULL || reply_is_error(answer->reply) ||
         !reply_text(answer->reply, &text) || !model_view_parse(text, &view, &error))
         return;
-    question->answer = node_id_equal(&model_view_own(&view)->id, &question->id) &&
-                               members_is_missed(question->search->model, &view)
-                           ? MEMBERS_MISSED
-                           : MEMBERS_GONE;
+    question->answer =
+        node_id_equal(&model_view_own(&view)->id, &question->id) &&
+                members_is_missed(question->search->model, &view, question->was_importing)
+            ? MEMBERS_MISSED
+            : MEMBERS_GONE;
     model_view_free(&view);
 }
 
@@ -232,9 +235,10 @@ struct members_search *members_search_start(struct model *model)
             !address_parse(bytes_of(text), &address, &error))
             continue;
         struct members_question *question = &search->questions[search->count++];
-        *question = (struct members_question){
-            .search = search, .id = id, .node = client_node_new(model_poll_client(model), &address)
-        };
+        *question = (struct members_question){ .search = search,
+            .id = id,
+            .node = client_node_new(model_poll_client(model), &address),
+            .was_importing = json_is_true(json_object_get(value, "importing")) };
         client_node_send_words(
             question->node, ASK_MS, members_on_answer, question, "CLUSTER", "NODES", NULL);
     }

@@ -20,8 +20,8 @@ void members_mark_importing(const struct node_id *id);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
- * that have slots without another owner, or are importing slots, become seeds of the model. Returns
- * whether there are any. */
+ * that have slots without another owner, or are importing slots or have just done so, become seeds
+ * of the model. Returns whether there are any. */
 bool members_find_forgotten(struct model *model);
 
 /* The same for code that runs inside the loop. The model must outlive the search. */

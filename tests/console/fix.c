@@ -588,6 +588,26 @@ Test(console_fix, a_reshard_stops_if_its_target_is_forgotten, CASE_TEST)
     cr_expect_eq(node_integer(cluster_owner_of_slot(cluster, 0), "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    int port = node_port(source);
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SET {06S} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 5000", node_port(target));
+    slotctl("-p %d status", port);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(cluster_owner_of_slot(cluster, 0), "value", "GET {06S}");
+}
+
 Test(console_fix, a_forgotten_owner_is_met_again_before_its_keys_are_moved, CASE_TEST)
 {
     struct cluster *cluster = start_cluster("");
