@@ -499,8 +499,8 @@ static void findings_find_shared_hosts(
     bool other_hosts = false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        bool known = !model_node_is_lost(node) && findings_is_ip(node->address.ip);
-        const char *ip = known ? node->address.ip : "";
+        bool known = !model_node_is_lost(node) && findings_is_ip(model_node_host(node));
+        const char *ip = known ? model_node_host(node) : "";
         other_hosts |= first[0] != '\0' && ip[0] != '\0' && strcmp(ip, first) != 0;
         first = ip[0] != '\0' ? ip : first;
     }
@@ -509,11 +509,11 @@ static void findings_find_shared_hosts(
         unsigned same = 0, replicas = 0;
         if (shard->primary == MODEL_NOBODY || shard->slot_count == 0)
             continue;
-        const char *host = model->nodes[shard->primary]->address.ip;
+        const char *host = model_node_host(model->nodes[shard->primary]);
         for (unsigned m = 0; m < shard->member_count; m++) {
             const struct model_node *node = model->nodes[shard->members[m]];
             replicas += node->replica;
-            same += node->replica && strcmp(node->address.ip, host) == 0;
+            same += node->replica && strcmp(model_node_host(node), host) == 0;
         }
         if (replicas > 0 && same == replicas) {
             finding_set_repair(finding_add(findings, row, model, shard->primary,

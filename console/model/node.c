@@ -81,6 +81,11 @@ enum model_saving model_node_saving(const struct model_node *node)
     return setting_saving(&node->settings, node->figures.aof != MODEL_AOF_INCOMPLETE);
 }
 
+const char *model_node_host(const struct model_node *node)
+{
+    return node->announced.ip[0] != '\0' ? node->announced.ip : node->address.ip;
+}
+
 bool model_node_is_slotd(const struct model_node *node)
 {
     return strncmp(node->figures.version, "slotd ", 6) == 0;

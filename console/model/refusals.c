@@ -87,7 +87,7 @@ void refusals_take(struct model *model, struct model_node *primary, const redisR
             struct refusal refusal = refusals_read(log->element[e]);
             bool login = refusals_is_login_of(&refusal, replica);
             if (refusal.age.len == 0 || strtod(refusal.age.data, NULL) > LATELY_S ||
-                !refusals_is_from(&refusal, replica->address.ip) ||
+                !refusals_is_from(&refusal, model_node_host(replica)) ||
                 (!login && !refusals_is_replication(&refusal)))
                 continue;
             text_print(replica->refusal, sizeof replica->refusal,

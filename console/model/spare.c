@@ -103,7 +103,7 @@ struct finding_text spare_describe_need(const struct model *model, int replica)
 
 static bool spare_shares_host(const struct model_node *one, const struct model_node *other)
 {
-    return strcmp(one->address.ip, other->address.ip) == 0;
+    return strcmp(model_node_host(one), model_node_host(other)) == 0;
 }
 
 /* A connection that drops packets counts as up until repl-timeout. */
@@ -179,7 +179,7 @@ bool spare_find_swap(const struct model *model, int shard, int *own, int *other)
             spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
         *own = spare_find_reader(model, shard, its);
-        if (*own != MODEL_NOBODY)
+        if (*own != MODEL_NOBODY && model->nodes[*own]->no_failover == node->no_failover)
             return true;
     }
     return false;

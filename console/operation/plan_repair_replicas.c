@@ -46,8 +46,9 @@ bool plan_repair_replica(const struct repair *repair)
     int primary = model->shards[shard].primary;
     bool on_one_host = strcmp(repair->finding->row->name, "one-host") == 0;
     replica = spare_find_replica(model, shard);
-    if (replica != MODEL_NOBODY && !(on_one_host && strcmp(model->nodes[replica]->address.ip,
-                                                        model->nodes[primary]->address.ip) == 0)) {
+    if (replica != MODEL_NOBODY &&
+        !(on_one_host && strcmp(model_node_host(model->nodes[replica]),
+                             model_node_host(model->nodes[primary])) == 0)) {
         plan_repair_hand_replica(repair, replica, primary);
         return true;
     }

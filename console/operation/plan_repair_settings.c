@@ -80,7 +80,7 @@ static int64_t plan_repair_host_use(const struct repair *repair, const char *hos
     for (size_t i = 0; i < repair->model->node_count; i++) {
         const struct model_node *node = repair->model->nodes[i];
         const struct model_figures *figures = &node->figures;
-        if (strcmp(node->address.ip, host) != 0 || node->figures_at == 0)
+        if (strcmp(model_node_host(node), host) != 0 || node->figures_at == 0)
             continue;
         if (plan_repair_gets_memory(node, full, only_shard))
             sum += limit;
@@ -100,12 +100,12 @@ static bool plan_repair_fits(
         int64_t memory = node->figures.host_memory;
         if (!plan_repair_gets_memory(node, full, only_shard))
             continue;
-        int64_t used = plan_repair_host_use(repair, node->address.ip, full, limit, only_shard);
+        int64_t used = plan_repair_host_use(repair, model_node_host(node), full, limit, only_shard);
         if (memory <= 0 || used > memory / 100 * HOST_PERCENT)
             return error_set(repair->error,
                 "maxmemory should be %lldmb, but then the nodes on %s could use %s, and the host "
                 "has %s. Delete keys, or add a primary and run slotctl rebalance --by bytes",
-                (long long)(limit / MEMORY_MB), node->address.ip, format_bytes(&use, used),
+                (long long)(limit / MEMORY_MB), model_node_host(node), format_bytes(&use, used),
                 memory > 0 ? format_bytes(&has, memory) : "an unknown amount of memory");
     }
     return true;

@@ -835,7 +835,8 @@ Test(console_findings, name_of_the_first_node_is_no_second_host)
     strcpy(model->nodes[fake_cluster_find(model, 7002)]->address.ip, "localhost");
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_null(fake_cluster_finding(model, "one-host"));
-    strcpy(model->nodes[fake_cluster_find(model, 7002)]->address.ip, "10.9.9.9");
+    strcpy(model->nodes[fake_cluster_find(model, 7002)]->announced.ip, "10.9.9.9");
+    strcpy(model->nodes[fake_cluster_find(model, 7001)]->address.ip, "127.0.0.9");
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_not_null(fake_cluster_finding(model, "one-host"));
 }

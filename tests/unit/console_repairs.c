@@ -216,11 +216,14 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     struct model_node *other = model->nodes[fake_cluster_find(model, 7005)];
     int shard = other->shard, own, swapped;
     other->shard = primary->shard;
-    strcpy(other->address.ip, "10.0.0.2");
-    strcpy(primary->address.ip, "10.0.0.2");
+    strcpy(other->announced.ip, "10.0.0.2");
+    strcpy(primary->announced.ip, "10.0.0.2");
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7004 can't follow 7002");
     strcpy(primary->figures.version, "redis 7.0.15");
     cr_expect(spare_find_swap(model, shard, &own, &swapped));
+    other->no_failover = true;
+    cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7005 would not take over");
+    other->no_failover = false;
     primary->figures.good_replicas = 1;
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7002 would refuse writes");
 }
