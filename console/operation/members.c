@@ -54,13 +54,29 @@ static bool members_may_matter(const struct model *model, const json_t *member)
                json_is_true(json_object_get(member, "importing")));
 }
 
+/* Whether the other primaries with slots, as far as they answer, have forgotten the node. */
+static bool members_is_forgotten(const struct model *model, const struct model_node *node)
+{
+    bool any = false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other == node || other->slot_count == 0 || !other->has_view)
+            continue;
+        if (model_view_find(&other->view, &node->id, 0) != NULL)
+            return false;
+        any = true;
+    }
+    return any;
+}
+
 /* Returns whether the entry has changed. */
-static bool members_add(json_t *entry, const struct model_node *node)
+static bool members_add(json_t *entry, const struct model *model, const struct model_node *node)
 {
     char address[ADDRESS_TEXT_MAX];
     const json_t *before = json_object_get(entry, node->id.text);
-    bool importing = node->has_view ? members_is_importing(&node->view)
-                                    : json_is_true(json_object_get(before, "importing"));
+    bool importing = (node->has_view && members_is_importing(&node->view)) ||
+                     (json_is_true(json_object_get(before, "importing")) &&
+                         (!node->has_view || members_is_forgotten(model, node)));
     bool removed = json_is_object(before) && json_object_get(before, "address") == NULL;
     if (!node_id_is_set(&node->id) || node->address.port == 0 ||
         (removed && node->slot_count == 0 && !importing) ||
@@ -104,7 +120,7 @@ void members_remember(const struct model *model)
     if (entry == NULL)
         json_array_append_new(all, entry = json_object());
     for (size_t i = 0; i < model->node_count; i++)
-        changed |= members_add(entry, model->nodes[i]);
+        changed |= members_add(entry, model, model->nodes[i]);
     changed |= members_prune(entry, model);
     while (json_array_size(all) > CLUSTERS_KEPT)
         json_array_remove(all, 0);
@@ -114,7 +130,7 @@ void members_remember(const struct model *model)
     json_decref(all);
 }
 
-void members_mark_importing(const struct node_id *id)
+void members_mark_importing(const struct node_id *id, bool importing)
 {
     struct error error;
     size_t i;
@@ -124,8 +140,9 @@ void members_mark_importing(const struct node_id *id)
     json_array_foreach(all, i, entry)
     {
         json_t *member = json_object_get(entry, id->text);
-        if (json_is_false(json_object_get(member, "importing")))
-            changed |= json_object_set_new(member, "importing", json_true()) == 0;
+        const json_t *before = json_object_get(member, "importing");
+        if (before != NULL && json_is_true(before) != importing)
+            changed |= json_object_set_new(member, "importing", json_boolean(importing)) == 0;
     }
     if (changed && lock >= 0)
         state_file_write(members_file, all, &error);

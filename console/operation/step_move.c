@@ -54,6 +54,8 @@ static void step_move_finish(struct operation *operation)
 {
     step_move_log_conflicts(operation);
     step_move_replicas_finish(operation);
+    if (!step_move_is_ending(operation))
+        members_mark_importing(&operation->plan.nodes[operation->move->target].id, false);
     step_end(operation,
         operation->move->failing ? OPERATION_FAILED
         : operation->cancelling  ? OPERATION_CANCELLED
@@ -309,6 +311,6 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
-    members_mark_importing(&operation->plan.nodes[move->target].id);
+    members_mark_importing(&operation->plan.nodes[move->target].id, true);
     step_libraries_copy(operation, step_move_wait_for_gossip);
 }

@@ -603,6 +603,7 @@ Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_
     for (int i = 0; i < 2; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
     node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    cr_expect_eq(slotctl("-p %d check", port), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     cluster_wait_ok(cluster, 20000);
     node_expect(cluster_owner_of_slot(cluster, 0), "value", "GET {06S}");
