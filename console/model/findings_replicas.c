@@ -484,12 +484,6 @@ static void findings_find_resyncs(
     }
 }
 
-/* A node that the user specified by host name keeps that name as its address. */
-static bool findings_is_ip(const char *text)
-{
-    return strchr(text, ':') != NULL || text[strspn(text, "0123456789.")] == '\0';
-}
-
 /* If the host fails, all copies of the data are lost. The address that a lost node announces may
  * not be a real host. */
 static void findings_find_shared_hosts(
@@ -499,7 +493,7 @@ static void findings_find_shared_hosts(
     bool other_hosts = false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        bool known = !model_node_is_lost(node) && findings_is_ip(model_node_host(node));
+        bool known = !model_node_is_lost(node) && model_node_is_ip(model_node_host(node));
         const char *ip = known ? model_node_host(node) : "";
         other_hosts |= first[0] != '\0' && ip[0] != '\0' && strcmp(ip, first) != 0;
         first = ip[0] != '\0' ? ip : first;

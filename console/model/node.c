@@ -81,9 +81,19 @@ enum model_saving model_node_saving(const struct model_node *node)
     return setting_saving(&node->settings, node->figures.aof != MODEL_AOF_INCOMPLETE);
 }
 
+bool model_node_is_ip(const char *host)
+{
+    return strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
+}
+
+/* Redis calls itself 127.0.0.1 if another node has met it at that address. */
 const char *model_node_host(const struct model_node *node)
 {
-    return node->announced.ip[0] != '\0' ? node->announced.ip : node->address.ip;
+    const char *announced = node->announced.ip;
+    bool is_local = strcmp(announced, "127.0.0.1") == 0 || strcmp(announced, "::1") == 0;
+    return announced[0] == '\0' || (is_local && model_node_is_ip(node->address.ip))
+               ? node->address.ip
+               : announced;
 }
 
 bool model_node_is_slotd(const struct model_node *node)
