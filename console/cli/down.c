@@ -17,8 +17,21 @@ static int down_check(struct cli *cli, const struct cli_arguments *arguments)
     return CLI_DONE;
 }
 
-/* A node with save rules writes its RDB file when it shuts down. Nodes that don't answer are
- * stopped regardless. Returns an exit code. */
+/* Whether the node would come back with its keys, and may write its RDB file. */
+static bool down_check_node(
+    const struct model *model, int node, const char *dir, uint16_t port, struct error *error)
+{
+    const struct model_node *its = model->nodes[node];
+    if (its->figures.aof == MODEL_AOF_OFF && its->figures.keys > 0 && local_enables_aof(dir, port))
+        return error_set(error,
+            "node %u has appendonly no, but its node.conf has yes, so it would be restarted "
+            "without "
+            "its latest writes. First run: %s config set appendonly no --rewrite",
+            port, finding_command(model, its).text);
+    return guard_check_save(model, node, error);
+}
+
+/* Nodes that don't answer are stopped regardless. Returns an exit code. */
 static int down_check_files(struct cli *cli, const char *dir, const uint16_t *ports, size_t count)
 {
     struct address nodes[LOCAL_NODES_MAX];
@@ -34,9 +47,7 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
         last_seen_update(model, false);
     for (size_t i = 0; i < count && permitted; i++) {
         int node = model_find_address(model, &nodes[i]);
-        permitted = node == MODEL_NOBODY ||
-                    model->nodes[node]->settings.values[SETTING_SAVE][0] == '\0' ||
-                    guard_check_save(model, node, &error);
+        permitted = node == MODEL_NOBODY || down_check_node(model, node, dir, ports[i], &error);
     }
     model_free(model);
     return permitted ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

@@ -6,6 +6,7 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
+#include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/local.h"
 #include <stdio.h>
@@ -261,9 +262,37 @@ static struct model *up_model(struct up *up)
     return NULL;
 }
 
+/* A running replica of Redis or Valkey would copy a primary that returns without its latest keys.
+ * slotd compares their data first. Returns an exit code. */
+static int up_check_replicas(struct up *up)
+{
+    const struct model *model = up->stopped > 0 && up->stopped < up->count ? up_model(up) : NULL;
+    up->cli->error[0] = '\0'; /* nodes that don't answer are no reason to stop here */
+    for (size_t n = 0; model != NULL && n < model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        struct format keys;
+        if (primary == MODEL_NOBODY || !finding_has_figures(node) || model_node_is_slotd(node) ||
+            node->figures.keys == 0)
+            continue;
+        for (int64_t i = 0; i < up->count; i++)
+            if (!up->running[i] && address_equal(&up->nodes[i], &model->nodes[primary]->address) &&
+                !local_has_aof(up->dir, (uint16_t)(up->port + i)))
+                return cli_fail(up->cli, CLI_PROBLEM,
+                    "no node was started: primary %u has no append-only file, so its replica %u "
+                    "could lose its %s. Let that replica take over first: see %s check",
+                    up->nodes[i].port, node->address.port, format_keys(&keys, node->figures.keys),
+                    finding_command(model, node).text);
+    }
+    return CLI_DONE;
+}
+
 static int up_start(struct up *up)
 {
     struct cli *cli = up->cli;
+    int code = up_check_replicas(up);
+    if (code != CLI_DONE)
+        return code;
     if (up->stopped > 0)
         cli_announce(cli, "start %u node%s (%s) in %s; to stop all nodes there: %s", up->stopped,
             up->stopped == 1 ? "" : "s", up->server, up->dir, up->down);
@@ -341,7 +370,9 @@ const struct cli_command up_command = {
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. The command returns when the replicas are in sync.\n"
+        "their data. That is refused for a primary without an append-only file while its replica "
+        "is a running Redis or Valkey node with keys. The command returns when the replicas are in "
+        "sync.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -132,22 +132,47 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
                strerror(errno));
 }
 
-uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
+enum { VALUE_MAX = 64 };
+
+/* Writes the first word of the directive's last value in node.conf, without quotes, to `value`,
+ * which has VALUE_MAX bytes and is unchanged if there is none. False: there is no such file. */
+static bool local_read_setting(const char *dir, uint16_t port, const char *directive, char *value)
 {
     char path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
     FILE *file = local_path(dir, port, "node.conf", path, NULL) ? fopen(path, "re") : NULL;
     if (file == NULL)
-        return port;
-    uint64_t found = tls ? 0 : port, number;
+        return false;
     while (fgets(line, sizeof line, file) != NULL) {
-        char name[16], value[16];
-        if (sscanf(line, "%15s %15s", name, value) == 2 &&
-            bytes_is(bytes_of(name), tls ? "tls-port" : "port") &&
-            number_parse_unsigned(bytes_of(value), &number))
-            found = number;
+        char name[32], word[VALUE_MAX];
+        if (sscanf(line, "%31s%*[ \t\"]%63[^ \t\r\n\"]", name, word) == 2 &&
+            bytes_is(bytes_of(name), directive))
+            memcpy(value, word, sizeof word);
     }
     fclose(file);
-    return (uint16_t)found;
+    return true;
+}
+
+uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
+{
+    char value[VALUE_MAX] = "";
+    uint64_t number;
+    if (!local_read_setting(dir, port, tls ? "tls-port" : "port", value))
+        return port;
+    return number_parse_unsigned(bytes_of(value), &number) ? (uint16_t)number : tls ? 0 : port;
+}
+
+bool local_enables_aof(const char *dir, uint16_t port)
+{
+    char value[VALUE_MAX] = "";
+    return local_read_setting(dir, port, "appendonly", value) && bytes_is(bytes_of(value), "yes");
+}
+
+bool local_has_aof(const char *dir, uint16_t port)
+{
+    char name[VALUE_MAX] = "appendonlydir", path[LOCAL_PATH_MAX];
+    local_read_setting(dir, port, "appenddirname", name);
+    return local_enables_aof(dir, port) && local_path(dir, port, name, path, NULL) &&
+           access(path, F_OK) == 0;
 }
 
 /* --- asking a node --- */
@@ -451,7 +476,7 @@ static bool local_is_gone(const char *dir, uint16_t port, pid_t pid)
 bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t limit_ms,
     bool *was_running, struct error *error)
 {
-    static const struct bytes shutdown_words = { "SHUTDOWN", 8 };
+    static const struct bytes shutdown_words[] = { { "SHUTDOWN", 8 }, { "SAVE", 4 } };
     char folder[LOCAL_PATH_MAX], said[LOCAL_PATH_MAX];
     struct error why = { "" };
     *was_running = false;
@@ -464,7 +489,7 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t l
         return true;
     *was_running = true;
     int64_t start = client_now();
-    redisReply *reply = talks ? local_ask(client, port, &shutdown_words, 1, limit_ms, &why) : NULL;
+    redisReply *reply = talks ? local_ask(client, port, shutdown_words, 2, limit_ms, &why) : NULL;
     if (reply_is_error(reply)) {
         error_set(error, "node %u refuses to shut down: %.200s", port, reply->str);
         freeReplyObject(reply);

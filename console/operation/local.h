@@ -25,6 +25,10 @@ bool local_certificates_create(const char *dir, struct error *error);
 /* The tls-port or the port in DIR/PORT/node.conf, which `slotctl tls` and the user may have changed.
  * 0: it has none of this kind. PORT if there is no such file yet. */
 uint16_t local_client_port(const char *dir, uint16_t port, bool tls);
+/* Whether its node.conf has appendonly yes. */
+bool local_enables_aof(const char *dir, uint16_t port);
+/* Whether it has that, and the directory of an append-only file to load. */
+bool local_has_aof(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(
@@ -35,7 +39,7 @@ bool local_probe(
  * the error ends with the last lines that the server wrote. */
 bool local_start(struct client *client, const char *dir, uint16_t port, const char *server,
     int64_t limit_ms, struct error *error);
-/* Stops a node and waits until its process has ended: with SHUTDOWN, or with SIGTERM where it
+/* Stops a node and waits until its process has ended: with SHUTDOWN SAVE, or with SIGTERM where it
  * doesn't answer. */
 bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t limit_ms,
     bool *was_running, struct error *error);
