@@ -28,8 +28,7 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
                "has loaded its append-only file instead. This could overwrite the RDB file: copy "
                "those of all nodes in its shard, and then %s",
                finding_node_name(model, index).text,
-               is_suspect ? "repair the other findings of slotctl check first"
-                          : "run slotctl check --dismiss");
+               is_suspect ? "follow the advice of slotctl check" : "run slotctl check --dismiss");
 }
 
 bool guard_check_snapshot(const struct model *model, int index, struct error *error)

@@ -836,9 +836,25 @@ Test(console_findings, name_of_the_first_node_is_no_second_host)
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_null(fake_cluster_finding(model, "one-host"));
     strcpy(model->nodes[fake_cluster_find(model, 7002)]->announced.ip, "10.9.9.9");
-    strcpy(model->nodes[fake_cluster_find(model, 7001)]->address.ip, "127.0.0.9");
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_not_null(fake_cluster_finding(model, "one-host"));
+}
+
+/* The user has named the node by that address, or Redis calls itself so. */
+Test(console_findings, loopback_address_is_no_second_host)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (int is_announced = 0; is_announced <= 1; is_announced++) {
+        for (int port = 7001; port <= 7005; port++) {
+            struct model_node *node = model->nodes[fake_cluster_find(model, port)];
+            strcpy(node->address.ip, port == 7002 ? "10.0.0.2" : "10.0.0.1");
+            strcpy(node->announced.ip, node->address.ip);
+        }
+        struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+        strcpy(is_announced ? primary->announced.ip : primary->address.ip, "127.0.0.1");
+        findings_update(model, model->merged_at, model->merged_wall);
+        cr_expect_not_null(fake_cluster_finding(model, "one-host"), "%d", is_announced);
+    }
 }
 
 /* Another node, with another ID, has been started at its address. That doesn't count as a second
