@@ -283,7 +283,8 @@ bool members_search_end(struct members_search *search)
         if (question->answer == MEMBERS_MISSED)
             found |= model_add_seed(model, client_node_address(question->node));
         else if (question->answer == MEMBERS_GONE ||
-                 (model->served == SLOT_COUNT && members_search_is_done(search)))
+                 (model->served == SLOT_COUNT && members_search_is_done(search) &&
+                     !question->was_importing))
             json_object_del(entry, question->id.text);
         client_node_free(question->node);
     }

@@ -603,6 +603,9 @@ Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_
     for (int i = 0; i < 2; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
     node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_expect(target, "OK", "CONFIG SET maxclients 1");
+    slotctl("-p %d check", port);
+    node_expect(target, "OK", "CONFIG SET maxclients 100");
     cr_expect_eq(slotctl("-p %d check", port), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     cluster_wait_ok(cluster, 20000);
