@@ -7,7 +7,7 @@
 #include "console/operation/last_seen.h"
 #include "console/operation/local.h"
 
-enum { DOWN_DIR };
+enum { DOWN_DIR, DOWN_ACCEPT_LOSS };
 
 static int down_check(struct cli *cli, const struct cli_arguments *arguments)
 {
@@ -22,16 +22,22 @@ static bool down_check_node(
     const struct model *model, int node, const char *dir, uint16_t port, struct error *error)
 {
     const struct model_node *its = model->nodes[node];
-    if (its->figures.aof == MODEL_AOF_OFF && its->figures.keys > 0 && local_enables_aof(dir, port))
+    if (its->contact == MODEL_PORT_CLOSED)
+        return up_check_restart(model, &its->address, dir, port, error);
+    if (its->figures.aof == MODEL_AOF_OFF && local_enables_aof(dir, port))
         return error_set(error,
             "node %u has appendonly no, but its node.conf has yes, so it would be restarted "
             "without "
             "its latest writes. First run: %s config set appendonly no --rewrite",
             port, finding_command(model, its).text);
+    if (!finding_has_figures(its) && !local_has_aof(dir, port))
+        return error_set(error,
+            "node %u has no append-only file, and can't be told to save (%.200s)", port,
+            its->trouble);
     return guard_check_save(model, node, error);
 }
 
-/* Nodes that don't answer are stopped regardless. Returns an exit code. */
+/* Returns an exit code. */
 static int down_check_files(struct cli *cli, const char *dir, const uint16_t *ports, size_t count)
 {
     struct address nodes[LOCAL_NODES_MAX];
@@ -50,7 +56,10 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
         permitted = node == MODEL_NOBODY || down_check_node(model, node, dir, ports[i], &error);
     }
     model_free(model);
-    return permitted ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return permitted
+               ? CLI_DONE
+               : cli_fail(cli, CLI_PROBLEM,
+                     "no node was stopped: %s. To stop them anyway, add --accept-loss", error.text);
 }
 
 static int down_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -68,7 +77,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
     if (!cli_plan_confirm(cli, "Stop them?"))
         return CLI_NOT_CONFIRMED;
     int code = up_connect(cli, dir);
-    if (code == CLI_DONE)
+    if (code == CLI_DONE && arguments->values[DOWN_ACCEPT_LOSS] == NULL)
         code = down_check_files(cli, dir, ports, count);
     if (code != CLI_DONE)
         return code;
@@ -90,11 +99,14 @@ static const struct cli_field down_fields[] = {
 
 const struct cli_command down_command = {
     .name = "down",
-    .usage = "--dir DIR",
+    .usage = "--dir DIR [--accept-loss]",
     .summary = "stop the nodes that up started",
     .description = "Each node saves its data and exits. \"slotctl up\" with the same directory "
-                   "starts them again.",
-    .options = { [DOWN_DIR] = { "--dir", "DIR", "directory that was passed to up" } },
+                   "starts them again. No node is stopped if slotctl can tell that this would lose "
+                   "keys. A node that doesn't answer, or refuses the login, gets SIGTERM, and "
+                   "saves only what its configuration requires.",
+    .options = { [DOWN_DIR] = { "--dir", "DIR", "directory that was passed to up" },
+        [DOWN_ACCEPT_LOSS] = { "--accept-loss", NULL, "stop the nodes even if keys may be lost" } },
     .examples = { { "slotctl down --dir demo", "Stops all nodes in the directory demo." } },
     .whole_timeout = true,
     .own_nodes = true,

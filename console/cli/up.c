@@ -6,8 +6,8 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
-#include "console/model/format.h"
 #include "console/model/poll.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/local.h"
 #include <stdio.h>
 
@@ -262,35 +262,62 @@ static struct model *up_model(struct up *up)
     return NULL;
 }
 
-/* A running replica of Redis or Valkey would copy a primary that returns without its latest keys.
- * slotd compares their data first. Returns an exit code. */
-static int up_check_replicas(struct up *up)
+/* slotd compares the data of its primary with its own before it synchronizes. */
+static bool up_may_lose_keys(const struct model *model, int replica)
 {
-    const struct model *model = up->stopped > 0 && up->stopped < up->count ? up_model(up) : NULL;
+    const struct model_node *node = model->nodes[replica];
+    return finding_has_figures(node)
+               ? !model_node_is_slotd(node) && node->figures.keys > 0
+               : node->contact != MODEL_PORT_CLOSED && node->contact != MODEL_NOT_ASKED;
+}
+
+/* A seed that doesn't answer has no ID, and may be in the model beside the member. */
+static int up_find_member(const struct model *model, const struct address *address)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_is_set(&model->nodes[i]->id) &&
+            address_equal(&model->nodes[i]->address, address))
+            return i;
+    return MODEL_NOBODY;
+}
+
+bool up_check_restart(const struct model *model, const struct address *address, const char *dir,
+    uint16_t port, struct error *error)
+{
+    int node = up_find_member(model, address);
+    int replica =
+        node != MODEL_NOBODY ? model_find_replica(model, node, up_may_lose_keys) : MODEL_NOBODY;
+    if (replica == MODEL_NOBODY)
+        return true;
+    enum model_saving saving = model->nodes[node]->last_seen.saving;
+    if (local_has_aof(dir, port) && saving != MODEL_SAVES_NOTHING && saving != MODEL_SAVES_RDB)
+        return true;
+    return error_set(error,
+        "primary %u is down and has no current append-only file, so its replica %s could lose its "
+        "keys when it is started again. Let that replica take over first: see %s check",
+        port, finding_node_name(model, replica).text,
+        finding_command(model, model->nodes[replica]).text);
+}
+
+/* Returns an exit code. */
+static int up_check_restarts(struct up *up)
+{
+    struct model *model = up->stopped > 0 && up->stopped < up->count ? up_model(up) : NULL;
+    struct error error;
     up->cli->error[0] = '\0'; /* nodes that don't answer are no reason to stop here */
-    for (size_t n = 0; model != NULL && n < model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        struct format keys;
-        if (primary == MODEL_NOBODY || !finding_has_figures(node) || model_node_is_slotd(node) ||
-            node->figures.keys == 0)
-            continue;
-        for (int64_t i = 0; i < up->count; i++)
-            if (!up->running[i] && address_equal(&up->nodes[i], &model->nodes[primary]->address) &&
-                !local_has_aof(up->dir, (uint16_t)(up->port + i)))
-                return cli_fail(up->cli, CLI_PROBLEM,
-                    "no node was started: primary %u has no append-only file, so its replica %u "
-                    "could lose its %s. Let that replica take over first: see %s check",
-                    up->nodes[i].port, node->address.port, format_keys(&keys, node->figures.keys),
-                    finding_command(model, node).text);
-    }
+    if (model != NULL)
+        last_seen_update(model, false);
+    for (int64_t i = 0; model != NULL && i < up->count; i++)
+        if (!up->running[i] &&
+            !up_check_restart(model, &up->nodes[i], up->dir, (uint16_t)(up->port + i), &error))
+            return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
     return CLI_DONE;
 }
 
 static int up_start(struct up *up)
 {
     struct cli *cli = up->cli;
-    int code = up_check_replicas(up);
+    int code = up_check_restarts(up);
     if (code != CLI_DONE)
         return code;
     if (up->stopped > 0)

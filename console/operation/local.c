@@ -169,8 +169,11 @@ bool local_enables_aof(const char *dir, uint16_t port)
 
 bool local_has_aof(const char *dir, uint16_t port)
 {
-    char name[VALUE_MAX] = "appendonlydir", path[LOCAL_PATH_MAX];
-    local_read_setting(dir, port, "appenddirname", name);
+    char folder[VALUE_MAX] = "appendonlydir", file[VALUE_MAX] = "appendonly.aof";
+    char name[3 * VALUE_MAX], path[LOCAL_PATH_MAX];
+    local_read_setting(dir, port, "appenddirname", folder);
+    local_read_setting(dir, port, "appendfilename", file);
+    snprintf(name, sizeof name, "%s/%s.manifest", folder, file);
     return local_enables_aof(dir, port) && local_path(dir, port, name, path, NULL) &&
            access(path, F_OK) == 0;
 }

@@ -807,6 +807,7 @@ Test(console_recovery, up_and_down_lose_no_keys, CASE_TEST)
     slotctl("-p %d wait synced", port);
     shell_run(20000, NULL, "redis-cli -p %d SHUTDOWN NOSAVE", port);
     cr_expect(
-        slotctl("%s", up) == 1 && slotctl_printed("could lose its 1 key"), "%s", slotctl_output);
-    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+        slotctl("%s", up) == 1 && slotctl_printed("could lose its keys"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
