@@ -300,8 +300,8 @@ static bool findings_have_same(
  * cluster-config-file, so nodes with the same one must be in different containers. */
 static const char *findings_find_shared_file(const struct model_node *a, const struct model_node *b)
 {
-    if (strcmp(model_node_host(a), model_node_host(b)) != 0 ||
-        !findings_have_same(a, b, SETTING_DIR) || findings_have_same(a, b, SETTING_NODES_FILE))
+    if (!model_node_shares_host(a, b) || !findings_have_same(a, b, SETTING_DIR) ||
+        findings_have_same(a, b, SETTING_NODES_FILE))
         return NULL;
     if (findings_have_same(a, b, SETTING_RDB_FILE))
         return setting_name(SETTING_RDB_FILE);

@@ -96,6 +96,11 @@ const char *model_node_host(const struct model_node *node)
                : announced;
 }
 
+bool model_node_shares_host(const struct model_node *one, const struct model_node *other)
+{
+    return strcmp(model_node_host(one), model_node_host(other)) == 0;
+}
+
 bool model_node_is_slotd(const struct model_node *node)
 {
     return strncmp(node->figures.version, "slotd ", 6) == 0;

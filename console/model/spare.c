@@ -101,11 +101,6 @@ struct finding_text spare_describe_need(const struct model *model, int replica)
     return text;
 }
 
-static bool spare_shares_host(const struct model_node *one, const struct model_node *other)
-{
-    return strcmp(model_node_host(one), model_node_host(other)) == 0;
-}
-
 /* A connection that drops packets counts as up until repl-timeout. */
 static bool spare_lags(const struct model_node *primary, const struct model_node *node)
 {
@@ -131,10 +126,10 @@ static unsigned spare_count_others(const struct model *model, const struct model
             model_node_has_skipped_writes(node) <= model_node_has_skipped_writes(without) &&
             json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
             count++;
-            elsewhere += !spare_shares_host(node, primary);
+            elsewhere += !model_node_shares_host(node, primary);
         }
     }
-    return elsewhere == 0 && count > 0 && !spare_shares_host(without, primary) ? 0 : count;
+    return elsewhere == 0 && count > 0 && !model_node_shares_host(without, primary) ? 0 : count;
 }
 
 int spare_find_replica(const struct model *model, int shard)
@@ -148,7 +143,8 @@ int spare_find_replica(const struct model *model, int shard)
             spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
         unsigned others = spare_count_others(model, node);
-        unsigned rank = others * 2 + !spare_shares_host(node, primary) * 2 * MODEL_REPLICAS_MAX;
+        unsigned rank =
+            others * 2 + !model_node_shares_host(node, primary) * 2 * MODEL_REPLICAS_MAX;
         if (others > 0 && rank > most) {
             best = i;
             most = rank;
@@ -175,7 +171,7 @@ bool spare_find_swap(const struct model *model, int shard, int *own, int *other)
         const struct model_node *node = model->nodes[*other];
         const struct model_node *its = node->shard >= 0 ? spare_primary(model, node->shard) : NULL;
         if (its == NULL || node->shard == shard || !spare_works(node) ||
-            spare_shares_host(node, primary) || spare_shares_host(its, primary) ||
+            model_node_shares_host(node, primary) || model_node_shares_host(its, primary) ||
             spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
         *own = spare_find_reader(model, shard, its);

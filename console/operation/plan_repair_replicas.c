@@ -47,8 +47,7 @@ bool plan_repair_replica(const struct repair *repair)
     bool on_one_host = strcmp(repair->finding->row->name, "one-host") == 0;
     replica = spare_find_replica(model, shard);
     if (replica != MODEL_NOBODY &&
-        !(on_one_host && strcmp(model_node_host(model->nodes[replica]),
-                             model_node_host(model->nodes[primary])) == 0)) {
+        !(on_one_host && model_node_shares_host(model->nodes[replica], model->nodes[primary]))) {
         plan_repair_hand_replica(repair, replica, primary);
         return true;
     }

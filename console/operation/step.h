@@ -225,6 +225,8 @@ void step_ignore_reply(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
 /* Whether the error that a step_on_reply got is BUSY; it may be NULL. */
 bool step_request_is_busy(const char *error);
+/* Whether a step_on_reply got no reply because the node's port is closed. */
+bool step_request_is_port_closed(const redisReply *reply, const char *error);
 /* See client_node_count_closed. */
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection);
 /* Drops all requests without an answer, and closes the connections. They open again when they are

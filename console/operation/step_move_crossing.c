@@ -35,7 +35,6 @@
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
 #include "console/operation/step_move_others.h"
-#include <errno.h>
 #include <event2/event.h>
 #include <event2/util.h>
 #include <stdio.h>
@@ -296,7 +295,7 @@ static void step_crossing_note_error(
     if (reply == NULL && node == operation->move->target &&
         client_now() - crossing->asked_at >= step_crossing_limit(operation, node)) {
         crossing->target_hangs = true;
-    } else if (reply == NULL && strstr(error, strerror(ECONNREFUSED)) != NULL) {
+    } else if (step_request_is_port_closed(reply, error)) {
         crossing->is_port_closed = true;
     } else {
         crossing->error_at = node;

@@ -23,7 +23,6 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/step_move.h"
 #include <ctype.h>
-#include <errno.h>
 #include <event2/util.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -280,7 +279,7 @@ static void step_others_on_list(
     struct step_move *move = operation->move;
     struct bytes list;
     struct other other;
-    bool is_down = reply == NULL && strstr(error, strerror(ECONNREFUSED)) != NULL;
+    bool is_down = step_request_is_port_closed(reply, error);
     if (!is_down && (reply == NULL || step_move_has_lost_name(operation)) &&
         ++move->blind_looks < LOOKS) {
         step_later(operation, STEP_RETRY_MS, step_move_look_for_others);

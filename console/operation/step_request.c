@@ -10,6 +10,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/operation/step.h"
+#include <errno.h>
 #include <event2/event.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -49,6 +50,11 @@ static struct client_node *step_request_connection(
 bool step_request_is_busy(const char *error)
 {
     return error != NULL && bytes_start_with(bytes_of(error), BYTES("BUSY "));
+}
+
+bool step_request_is_port_closed(const redisReply *reply, const char *error)
+{
+    return reply == NULL && strstr(error, strerror(ECONNREFUSED)) != NULL;
 }
 
 unsigned step_request_count_closed(struct operation *operation, int node, unsigned connection)

@@ -171,16 +171,25 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* Moves slot 0 from the first node to the second. Returns when its first keys have arrived. */
+static pid_t start_slow_move(struct cluster *cluster, const char *output)
+{
+    struct node *target = cluster->nodes[1];
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 0 --yes %s", cluster_first_port(cluster),
+            node_port(target), slotctl_add_ballast(cluster, 0)));
+    wait_until(LIMIT_MS, node_integer(target, "DBSIZE") > 0);
+    return pid;
+}
+
 /* The other move has begun while this one had no connection, and so no name. */
 Test(console_at_once, a_move_checks_for_others_again_after_a_reconnection, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
-    struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
-    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    struct node *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
     int status;
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
-                                          node_port(a), node_port(b), rate));
-    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    pid_t pid = start_slow_move(cluster, output);
     node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1:6000");
     node_text(b, "CLIENT KILL TYPE normal");
     wait_until(LIMIT_MS, slotctl_has_ended(pid) || strstr(file_read(output, NULL), "waiting: "));
@@ -217,11 +226,9 @@ Test(console_at_once, a_slot_that_another_program_has_diverted_is_not_taken, CAS
 {
     struct cluster *cluster = cluster_start_mixed(07, 3, 0, "");
     struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
-    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    const char *output = scratch_path("reshard.out");
     int status;
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
-                                          node_port(a), node_port(b), rate));
-    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    pid_t pid = start_slow_move(cluster, output);
     node_expect(a, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(cluster->nodes[2]));
     waitpid(pid, &status, 0);
     cr_expect_not_null(strstr(file_read(output, NULL), "toward a third node"));
@@ -265,12 +272,10 @@ Test(console_at_once, a_slot_that_is_diverted_during_a_move_is_not_opened, CASE_
 Test(console_at_once, one_of_two_moves_that_have_begun_continues, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
-    struct node *a = cluster->nodes[0], *b = cluster->nodes[1];
-    const char *output = scratch_path("reshard.out"), *rate = slotctl_add_ballast(cluster, 0);
+    struct node *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
     int status;
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
-                                          node_port(a), node_port(b), rate));
-    wait_until(LIMIT_MS, node_integer(b, "DBSIZE") > 0);
+    pid_t pid = start_slow_move(cluster, output);
     node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1/ffffffff:6000");
     node_text(b, "CLIENT KILL TYPE normal");
     waitpid(pid, &status, 0);
