@@ -256,7 +256,7 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
                 "replica %s may have writes that its primary lacks, and a backup could let it "
                 "synchronize, which deletes them: see slotctl check",
                 finding_node_name(model, i).text);
-        if (recovery_risks_sync(model, i) || recovery_is_unexamined(model, i))
+        if (recovery_risks_sync(model, i) || recovery_has_unknown_data(model, i))
             cli_announce(backup->cli,
                 "warning: replica %s may have writes that its primary lacks; this backup won't "
                 "include them. See slotctl check",

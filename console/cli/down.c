@@ -26,9 +26,8 @@ static bool down_check_node(
         return up_check_restart(model, &its->address, dir, port, error);
     if (its->figures.aof == MODEL_AOF_OFF && local_enables_aof(dir, port))
         return error_set(error,
-            "node %u has appendonly no, but its node.conf has yes, so it would be restarted "
-            "without "
-            "its latest writes. First run: %s config set appendonly no --rewrite",
+            "node %u is running with appendonly no, but its node.conf has yes, so a restart would "
+            "lose its latest writes. First run: %s config set appendonly no --rewrite",
             port, finding_command(model, its).text);
     if (!finding_has_figures(its) && !local_has_aof(dir, port))
         return error_set(error,

@@ -397,9 +397,9 @@ const struct cli_command up_command = {
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. That is refused for a primary without an append-only file while its replica "
-        "is a running Redis or Valkey node with keys. The command returns when the replicas are in "
-        "sync.\n"
+        "their data. slotctl refuses to restart a primary without an append-only file if a running "
+        "Redis or Valkey replica could lose its keys as a result. The command returns when the "
+        "replicas are in sync.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -117,7 +117,7 @@ static bool config_loss_replaces_file(
     const struct model_node *node = model->nodes[index];
     struct error error;
     if (strcmp(directive, "appendonly") == 0 && strcasecmp(value, "yes") == 0)
-        return (node->has_lost_keys || node->misses_keys) && !model_node_is_slotd(node) &&
+        return (node->has_lost_keys || node->has_pending_loss) && !model_node_is_slotd(node) &&
                node->figures.aof == MODEL_AOF_OFF;
     if (strcmp(directive, "appendonly") == 0 ||
         (strcmp(directive, "save") == 0 && value[0] != '\0'))
@@ -151,8 +151,9 @@ static struct finding_text config_loss_describe_files(
                          : config_loss_find_synced_file(model, i, directive, to);
         if (holder != MODEL_NOBODY)
             text_print(text.text, sizeof text.text,
-                "keys are missing, and nodes such as %s may then replace older files that may "
-                "still have them; first copy the files of all nodes of the affected shards",
+                "keys are missing, and older files may still have them. This change can make nodes "
+                "such as %s overwrite those files, so first back up the data directory of each "
+                "node in the affected shards",
                 finding_node_name(model, holder).text);
     }
     return text;

@@ -6,9 +6,9 @@
 #include "console/model/model.h"
 #include <jansson.h>
 
-/* Returns a warning if the values would make nodes evict keys or replace a file that may have lost
- * ones, or could let a replica synchronize or take over with a loss; otherwise an empty text. to:
- * the new values, as strings by node ID. */
+/* Returns a warning if the values would make nodes evict keys, overwrite a file that may still
+ * hold missing keys, or let a replica synchronize or take over with a loss; otherwise an empty
+ * text. to: the new values, as strings by node ID. */
 struct finding_text config_loss_describe(
     const struct model *model, const char *directive, const json_t *to);
 

@@ -18,7 +18,7 @@ static void findings_find_lost_keys(
     unsigned count = 0;
     for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
         if (count < RECOVERY_OTHERS_MAX && !recovery_is_last_copy(model, i) &&
-            (recovery_has_orphaned_keys(model, i) || recovery_is_unexamined(model, i)))
+            (recovery_has_orphaned_keys(model, i) || recovery_has_unknown_data(model, i)))
             holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, true };
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
@@ -105,7 +105,7 @@ static int findings_find_best_copy(const struct model *model, int primary, bool 
     return best;
 }
 
-/* Any way to recover the shard makes the primary replace that file. */
+/* However the shard is recovered, the primary will overwrite its RDB file. */
 static void findings_advise_on_unloaded_rdb(
     struct finding *finding, const struct model *model, int primary)
 {
@@ -113,8 +113,8 @@ static void findings_advise_on_unloaded_rdb(
     memcpy(then, finding->advice, sizeof then);
     if (recovery_may_have_unloaded_rdb(model->nodes[primary]))
         finding_advise(finding,
-            "copy the RDB file of %s now, if it has one: it wasn't loaded, and may have more keys. "
-            "Next, %s",
+            "copy the RDB file of %s now, if there is one: the node didn't load it at startup, so "
+            "it may contain missing keys. Next, %s",
             finding_node_name(model, primary).text, then);
 }
 

@@ -21,12 +21,13 @@ static int guard_primary_of(const struct model *model, int node)
 bool guard_check_save(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
-    bool is_suspect = node->misses_keys || recovery_find_last_copy(model, index) != MODEL_NOBODY;
+    bool is_suspect =
+        node->has_pending_loss || recovery_find_last_copy(model, index) != MODEL_NOBODY;
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
-               "keys are missing, and the RDB file of %s may still have them, because that node "
-               "has loaded its append-only file instead. This could overwrite the RDB file: copy "
-               "those of all nodes in its shard, and then %s",
+               "keys are missing, and the RDB file of %s may still have them, because the node "
+               "loaded its append-only file instead. This operation could overwrite the RDB file. "
+               "Copy the RDB file of each node in the shard, and then %s",
                finding_node_name(model, index).text,
                is_suspect ? "follow the advice of slotctl check" : "run slotctl check --dismiss");
 }
@@ -241,7 +242,7 @@ static bool guard_fail_surplus(const struct model *model, int replica, struct er
 
 static bool guard_fail_sync(const struct model *model, int replica, struct error *error)
 {
-    if (recovery_is_unexamined(model, replica))
+    if (recovery_has_unknown_data(model, replica))
         return error_set(error,
             "slotctl can't read INFO on replica %s, and can't confirm that it is connected to its "
             "primary, so it may have the only copy of keys that this would delete. slotctl check "
@@ -259,7 +260,7 @@ bool guard_check_followers(const struct model *model, int primary, struct error 
 {
     int keeper = model_find_replica(model, primary, recovery_risks_sync);
     if (keeper == MODEL_NOBODY) /* one that slotctl can't reach follows the new primary, too */
-        keeper = model_find_replica(model, primary, recovery_is_unexamined);
+        keeper = model_find_replica(model, primary, recovery_has_unknown_data);
     return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
 }
 
@@ -645,7 +646,7 @@ bool guard_can_move_strays(const struct model *model, int primary)
            node->health <= MODEL_HIDDEN && recovery_find_last_copy(model, primary) == MODEL_NOBODY;
 }
 
-bool guard_check_bystanders(
+bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error)
 {
     bool is_keeper = recovery_risks_sync(model, replica);
@@ -653,7 +654,7 @@ bool guard_check_bystanders(
         return true;
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != replica && guard_primary_of(model, i) == primary &&
-            recovery_risks_sync(model, i) && (!is_keeper || recovery_is_unexamined(model, i)))
+            recovery_risks_sync(model, i) && (!is_keeper || recovery_has_unknown_data(model, i)))
             return error_set(error,
                 "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
                 "check advises, and then add --accept-loss",
@@ -728,7 +729,7 @@ static bool guard_check_take_over(
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.can_be_elected ? "force" : "takeover");
-    if (!request->accepts_loss && !guard_check_bystanders(model, request->node, primary, error))
+    if (!request->accepts_loss && !guard_check_other_members(model, request->node, primary, error))
         return false;
     struct error first;
     if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))

@@ -55,7 +55,7 @@ bool guard_check_followers(const struct model *model, int primary, struct error 
 
 /* Whether the replica can take over from a running primary without its consent, although the other
  * nodes of the shard will then synchronize. guard_permits checks this without accepts_loss. */
-bool guard_check_bystanders(
+bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error);
 
 /* Whether the node may write its RDB file. It may not while that file may have keys that its shard

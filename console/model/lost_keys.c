@@ -473,9 +473,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                         : uptime <= unseen ? "took over or was restarted"
                                            : "took over";
     unseen -= restarted ? uptime : 0;
-    /* Its history ends too early. Clients may still have caused a smaller difference. */
     bool may_have_moved =
         lost_keys_may_have_moved(model, node) && lost_keys_count_left(seen, node) > 0;
+    /* Its history ends too early. Clients may still have caused a smaller difference. */
     bool certain = !may_have_moved && lost_keys_shared_offset(seen, node) >= 0 &&
                    lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */

@@ -424,7 +424,7 @@ static bool recovery_is_unreadable(const struct model_node *node)
                (!finding_has_figures(node) || node->is_partly_known));
 }
 
-bool recovery_is_unexamined(const struct model *model, int replica)
+bool recovery_has_unknown_data(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
@@ -442,7 +442,7 @@ bool recovery_risks_sync(const struct model *model, int replica)
     if (index == MODEL_NOBODY)
         return false;
     const struct model_node *primary = model->nodes[index];
-    if (!model_node_is_lost(node) && recovery_is_unexamined(model, replica))
+    if (!model_node_is_lost(node) && recovery_has_unknown_data(model, replica))
         return true;
     if (primary->contact == MODEL_SCRIPT_RUNS) /* it sends no PINGs meanwhile */
         return finding_has_figures(node) && !node->figures.link_up && node->figures.keys > 0;

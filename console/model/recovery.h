@@ -140,7 +140,7 @@ bool recovery_is_isolated_with_writes(const struct model *model, int index);
 bool recovery_has_orphaned_keys(const struct model *model, int replica);
 /* Whether the replica is running, but slotctl can't read its INFO, and its primary doesn't list it
  * as connected. It may then have any keys. */
-bool recovery_is_unexamined(const struct model *model, int replica);
+bool recovery_has_unknown_data(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
  * or is the last copy, or it or its primary is running but can't say what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);

@@ -310,7 +310,7 @@ bool last_seen_update(struct model *model, bool reports)
             lost_keys_compare(model, i, losses.events, losses.count, &loss);
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
-        model->nodes[i]->misses_keys = result == LOST_KEYS_MISSING;
+        model->nodes[i]->has_pending_loss = result == LOST_KEYS_MISSING;
         if (!lost_keys_must_wait(result))
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else

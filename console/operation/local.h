@@ -27,7 +27,7 @@ bool local_certificates_create(const char *dir, struct error *error);
 uint16_t local_client_port(const char *dir, uint16_t port, bool tls);
 /* Whether its node.conf has appendonly yes. */
 bool local_enables_aof(const char *dir, uint16_t port);
-/* Whether it has that, and the manifest of an append-only file. */
+/* Whether appendonly is enabled there, and the manifest of the append-only file exists. */
 bool local_has_aof(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */

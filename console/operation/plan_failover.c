@@ -199,7 +199,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         plan->steps[0].accepts_loss =
             accepts_loss &&
-            (endangers || is_replaced || !guard_check_bystanders(model, replica, primary, &first) ||
+            (endangers || is_replaced ||
+                !guard_check_other_members(model, replica, primary, &first) ||
                 recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
@@ -210,8 +211,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         if (recovery_is_last_copy(model, replica) &&
             recovery_may_have_unloaded_rdb(model->nodes[primary]))
             plan_note(plan,
-                "first copy the RDB file of %s, if it has one: it may have more keys, and will be "
-                "replaced",
+                "first copy the RDB file of %s, if there is one: it may contain missing keys, and "
+                "will be overwritten",
                 plan->nodes[from].name);
         if (recovery.other_count > 0)
             plan_note(plan, "first %s",

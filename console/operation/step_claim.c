@@ -137,7 +137,7 @@ static void step_claim_on_view(
     if (reply == NULL && operation->plan.nodes[node].primary &&
         !step_claim_is_lost(operation, node)) {
         step_end(operation, OPERATION_FAILED,
-            "%s doesn't answer, and may own some of these slots by now (%.200s): run slotctl fix "
+            "%s doesn't answer (%.200s), and may now own some of these slots: run slotctl fix "
             "again",
             step_node_name(operation, node), error);
         return;

@@ -243,7 +243,6 @@ static void step_failover_on_known_slots(
         step_failover_begin(operation);
 }
 
-/* A primary that slotctl can't reach can still hand over to its replica. */
 static bool step_failover_is_reachable(const struct operation *operation, int node)
 {
     const struct model *model = operation->options.model;
@@ -260,6 +259,7 @@ static void step_failover_ask(struct operation *operation, int node, step_on_rep
         operation->options.request_ms, on_reply, NULL, argv, argc);
 }
 
+/* A primary that slotctl can't reach can still hand over to its replica. */
 static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

@@ -140,7 +140,7 @@ void step_move_begin(struct operation *operation)
     if (!is_over && step_move_must_wait(operation))
         return;
     if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
-        if (move->crossing.is_distrusted)
+        if (move->crossing.needs_full_check)
             step_crossing_repeat(operation);
         else if (step_move_replicas_have_all(operation))
             step_atomic_begin_batch(operation);

@@ -94,8 +94,8 @@ struct move_crossing {
     int64_t changed_at;  /* when `last` changed */
     bool told;
     uint64_t source_epoch; /* as the target last reported it; 0: it hasn't yet */
-    bool is_distrusted;    /* since the last check that found nothing; see step_crossing_distrust */
-    bool has_listed;       /* the current check began after that, so it reads CLIENT LIST */
+    bool needs_full_check; /* set by step_crossing_invalidate, until a check finds nothing */
+    bool is_full_check;    /* the current check began with that set, and reads CLIENT LIST */
     char error[200];       /* why the current check is incomplete, and where; empty: it isn't */
     int error_at;
     unsigned incomplete; /* checks in a row */
@@ -163,7 +163,7 @@ struct move_count {
     bool evictions_pending; /* that is known, and the evictions since then aren't reported yet */
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
     int64_t commands[2];          /* total_commands_processed of target and source */
-    bool is_unknown[2];           /* the same: statistics are missing, or were reset */
+    bool is_unknown[2];           /* for target and source: statistics are missing, or were reset */
     char run_id[NODE_ID_LEN + 1]; /* of the target; empty: not known yet */
     bool has_restarted;           /* that has changed */
 };
@@ -207,7 +207,7 @@ struct step_move {
     bool target_told;         /* see step_slot_tell_target_of_rest */
     bool target_silent;       /* a MIGRATE has failed, and the target hasn't answered since */
     unsigned looks;           /* checks for other moves of the same slots */
-    unsigned blind_looks;     /* such checks that failed */
+    unsigned failed_looks;    /* such checks that failed */
     unsigned conflicts;       /* keys whose values differed at the target */
     int64_t named_at;         /* wall clock when the names were last set; 0: never */
     unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
@@ -304,10 +304,10 @@ void step_move_hide_name(struct operation *operation);
 void step_crossing_begin(struct operation *operation);
 /* Does so again between two batches of an atomic move. */
 void step_crossing_repeat(struct operation *operation);
-/* Another move may have begun unseen: the result of the last check no longer counts. */
-void step_crossing_distrust(struct move_crossing *crossing);
 /* Calls `next` if that still holds; otherwise waits, or closes the slot and starts over. */
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
+/* Another move may have begun unseen: the result of the last check no longer counts. */
+void step_crossing_invalidate(struct move_crossing *crossing);
 /* Whether the source has a new config epoch in this view of the target, as after receiving a slot,
  * or a name was lost. If so, the next step_crossing_pass checks again. */
 bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view);

@@ -112,7 +112,7 @@ static void step_crossing_is_clear(struct operation *operation)
     struct move_crossing *crossing = &operation->move->crossing;
     bool first = !crossing->entered, any_open = operation->move->busy > 0;
     crossing->entered = true;
-    crossing->resting = crossing->told = crossing->is_distrusted = false;
+    crossing->resting = crossing->told = crossing->needs_full_check = false;
     crossing->since = crossing->changed_at = 0;
     if (crossing->timer != NULL)
         event_del(crossing->timer);
@@ -223,7 +223,7 @@ static void step_crossing_is_found(struct operation *operation)
     }
 }
 
-static void step_crossing_is_incomplete(struct operation *operation)
+static void step_crossing_retry(struct operation *operation)
 {
     struct move_crossing *crossing = &operation->move->crossing;
     char text[300];
@@ -251,7 +251,7 @@ static void step_crossing_answered(struct operation *operation)
     if (--crossing->unanswered > 0)
         return;
     bool is_outdated =
-        step_move_has_lost_name(operation) || crossing->is_distrusted != crossing->has_listed;
+        step_move_has_lost_name(operation) || crossing->needs_full_check != crossing->is_full_check;
     if (crossing->is_port_closed) /* otherwise the check would be repeated forever */
         step_move_give_up_name(operation);
     else if (is_outdated && crossing->error[0] == '\0') {
@@ -267,7 +267,7 @@ static void step_crossing_answered(struct operation *operation)
     else if (crossing->target_hangs)
         step_crossing_fail(operation, operation->move->target, "the target doesn't answer");
     else if (crossing->error[0] != '\0')
-        step_crossing_is_incomplete(operation);
+        step_crossing_retry(operation);
     else
         step_crossing_is_clear(operation);
 }
@@ -531,8 +531,8 @@ static void step_crossing_on_nodes(
             step_crossing_find_diverted(operation, &view);
         model_view_free(&view);
     }
-    if (!crossing->target_hangs &&
-        (crossing->open[end] || !crossing->begun || crossing->since != 0 || crossing->has_listed)) {
+    if (!crossing->target_hangs && (crossing->open[end] || !crossing->begun ||
+                                       crossing->since != 0 || crossing->is_full_check)) {
         step_crossing_ask_jobs(operation, node);
         step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_crossing_limit(operation, node), step_crossing_on_clients, NULL, list, 2);
@@ -550,7 +550,7 @@ static void step_crossing_look(struct operation *operation)
         return;
     step_move_repeat_name(operation);
     move->crossing.unanswered = 2;
-    move->crossing.has_listed = move->crossing.is_distrusted;
+    move->crossing.is_full_check = move->crossing.needs_full_check;
     move->crossing.found[0] = move->crossing.error[0] = '\0';
     move->crossing.sure = move->crossing.target_hangs = move->crossing.is_port_closed = false;
     move->crossing.must_yield = false;
@@ -573,10 +573,10 @@ void step_crossing_repeat(struct operation *operation)
     step_crossing_look(operation);
 }
 
-void step_crossing_distrust(struct move_crossing *crossing)
+void step_crossing_invalidate(struct move_crossing *crossing)
 {
-    crossing->is_distrusted = true;
-    crossing->has_listed = false;
+    crossing->needs_full_check = true;
+    crossing->is_full_check = false;
     crossing->clear_at = 0;
 }
 
@@ -587,10 +587,10 @@ bool step_crossing_must_repeat(struct operation *operation, const struct model_v
         model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
     uint64_t epoch = line != NULL ? line->node->config_epoch : crossing->source_epoch;
     if (crossing->source_epoch != 0 && epoch > crossing->source_epoch)
-        step_crossing_distrust(crossing);
+        step_crossing_invalidate(crossing);
     crossing->source_epoch = epoch;
     step_move_repeat_name(operation);
-    return crossing->is_distrusted;
+    return crossing->needs_full_check;
 }
 
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot))

@@ -119,7 +119,7 @@ void step_move_repeat_name(struct operation *operation)
     struct buffer name = { 0 };
     int64_t age = llabs(client_wall_clock() - move->named_at);
     if (step_move_has_lost_name(operation) || (move->named_at != 0 && age > 2 * REPEAT_MS)) {
-        step_crossing_distrust(&move->crossing);
+        step_crossing_invalidate(&move->crossing);
         move->crossing.has_priority = false;
     } else if (age < REPEAT_MS) {
         return;
@@ -281,7 +281,7 @@ static void step_others_on_list(
     struct other other;
     bool is_down = step_request_is_port_closed(reply, error);
     if (!is_down && (reply == NULL || step_move_has_lost_name(operation)) &&
-        ++move->blind_looks < LOOKS) {
+        ++move->failed_looks < LOOKS) {
         step_later(operation, STEP_RETRY_MS, step_move_look_for_others);
         return;
     }

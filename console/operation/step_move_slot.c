@@ -677,7 +677,7 @@ static void step_slot_on_target_view(
         step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");
     else if (slot->is_diverted)
         step_move_slot_failed(slot, move->source, "the move",
-            "another program has moved the slot toward a third node. Run slotctl check");
+            "another program has begun to move the slot to a third node. Run slotctl check");
     else if (!is_expected)
         step_slot_abandon(slot);
     else if (may_cross)

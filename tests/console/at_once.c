@@ -231,7 +231,7 @@ Test(console_at_once, a_slot_that_another_program_has_diverted_is_not_taken, CAS
     pid_t pid = start_slow_move(cluster, output);
     node_expect(a, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(cluster->nodes[2]));
     waitpid(pid, &status, 0);
-    cr_expect_not_null(strstr(file_read(output, NULL), "toward a third node"));
+    cr_expect_not_null(strstr(file_read(output, NULL), "begun to move the slot to a third node"));
     cr_expect_not_null(strstr(node_text(b, "CLUSTER NODES"), "[0-<-"));
 }
 
