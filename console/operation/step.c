@@ -88,6 +88,19 @@ const char *step_node_name(const struct operation *operation, int node)
     return operation->plan.nodes[node].name;
 }
 
+int step_node_index(const struct operation *operation, int node)
+{
+    return node != PLAN_NO_NODE && operation->options.model != NULL
+               ? model_find_id(operation->options.model, &operation->plan.nodes[node].id)
+               : MODEL_NOBODY;
+}
+
+const struct model_node *step_node_in_model(const struct operation *operation, int node)
+{
+    int index = step_node_index(operation, node);
+    return index != MODEL_NOBODY ? operation->options.model->nodes[index] : NULL;
+}
+
 /* --- events --- */
 
 static void step_report(

@@ -11,6 +11,7 @@
 
 struct client_node;
 struct event;
+struct model_node;
 struct model_view;
 struct step_request;
 struct step_config;
@@ -138,6 +139,10 @@ void step_free(struct operation *operation);
 
 const struct plan_step *step_current(const struct operation *operation);
 const char *step_node_name(const struct operation *operation, int node);
+/* The index in the model of a node of the plan; MODEL_NOBODY if the model doesn't have it. */
+int step_node_index(const struct operation *operation, int node);
+/* The node at that index, or NULL. It is valid until the next turn of the loop. */
+const struct model_node *step_node_in_model(const struct operation *operation, int node);
 
 /* --- events --- */
 

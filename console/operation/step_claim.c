@@ -119,10 +119,8 @@ static bool step_claim_is_back(
 
 static bool step_claim_is_lost(const struct operation *operation, int node)
 {
-    const struct model *model = operation->options.model;
-    int index =
-        model != NULL ? model_find_id(model, &operation->plan.nodes[node].id) : MODEL_NOBODY;
-    return index != MODEL_NOBODY && model_node_is_lost(model->nodes[index]);
+    const struct model_node *known = step_node_in_model(operation, node);
+    return known != NULL && model_node_is_lost(known);
 }
 
 /* A node that owns a slot says so itself. Only the nodes that the plan doesn't have can't be asked:

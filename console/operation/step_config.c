@@ -97,11 +97,11 @@ static bool step_config_knows_maxclients(struct operation *operation)
         return false;
     for (size_t i = 0; i < operation->plan.node_count; i++) {
         const char *id = operation->plan.nodes[i].id.text;
-        int node = model_find_id(model, &operation->plan.nodes[i].id);
-        if (node == MODEL_NOBODY || model->nodes[node]->figures.clients_max <= 0)
+        const struct model_node *node = step_node_in_model(operation, (int)i);
+        if (node == NULL || node->figures.clients_max <= 0)
             return false;
         json_object_set_new(operation->config->from, id,
-            json_sprintf("%lld", (long long)model->nodes[node]->figures.clients_max));
+            json_sprintf("%lld", (long long)node->figures.clients_max));
     }
     return true;
 }
@@ -117,8 +117,7 @@ static int step_config_find_over_limit(const struct operation *operation)
         !number_parse_size(bytes_of(step->value), &limit) || limit == 0)
         return PLAN_NO_NODE;
     for (int i = 0; i < (int)operation->plan.node_count; i++) {
-        int index = model_find_id(model, &operation->plan.nodes[i].id);
-        const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        const struct model_node *node = step_node_in_model(operation, i);
         if (node != NULL && finding_counted_memory(node) > limit &&
             (node->figures.memory_max == 0 || node->figures.memory_max > limit))
             return i;

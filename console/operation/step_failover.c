@@ -245,11 +245,9 @@ static void step_failover_on_known_slots(
 
 static bool step_failover_is_reachable(const struct operation *operation, int node)
 {
-    const struct model *model = operation->options.model;
-    int index = model_find_id(model, &operation->plan.nodes[node].id);
-    return index != MODEL_NOBODY && model->nodes[index]->contact == MODEL_ANSWERED &&
-           model_node_count_connections(model->nodes[index]) <
-               model->nodes[index]->figures.clients_max;
+    const struct model_node *known = step_node_in_model(operation, node);
+    return known != NULL && known->contact == MODEL_ANSWERED &&
+           model_node_count_connections(known) < known->figures.clients_max;
 }
 
 static void step_failover_ask(struct operation *operation, int node, step_on_reply *on_reply,
@@ -357,10 +355,9 @@ static void step_failover_on_primary_named(
 
 static void step_failover_exclude_migrations(struct operation *operation)
 {
-    const struct model *model = operation->options.model;
-    int peer = step_current(operation)->peer,
-        primary = model_find_id(model, &operation->plan.nodes[peer].id);
-    if (primary != MODEL_NOBODY && model_node_may_hide_keys(model->nodes[primary]))
+    int peer = step_current(operation)->peer;
+    const struct model_node *primary = step_node_in_model(operation, peer);
+    if (primary != NULL && model_node_may_hide_keys(primary))
         step_ask_words(operation, peer, step_failover_on_primary_named, NULL, "CLIENT", "SETNAME",
             STEP_OTHERS_HANDS_OVER, NULL);
     else

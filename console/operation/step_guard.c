@@ -25,13 +25,6 @@ static const struct {
     [PLAN_MOVE] = { true, GUARD_MOVE },
 };
 
-static int step_guard_find(const struct operation *operation, int node)
-{
-    return node != PLAN_NO_NODE
-               ? model_find_id(operation->options.model, &operation->plan.nodes[node].id)
-               : MODEL_NOBODY;
-}
-
 static bool step_guard_permits(
     const struct operation *operation, const struct plan_step *step, struct error *error);
 
@@ -40,8 +33,8 @@ bool step_guard_is_risky_move(const struct operation *operation, size_t index)
 {
     const struct plan_step *step = &operation->plan.steps[index];
     struct error error;
-    return step_guard_find(operation, step->node) != MODEL_NOBODY &&
-           step_guard_find(operation, step->peer) != MODEL_NOBODY &&
+    return step_node_index(operation, step->node) != MODEL_NOBODY &&
+           step_node_index(operation, step->peer) != MODEL_NOBODY &&
            !step_guard_permits(operation, step, &error);
 }
 
@@ -61,7 +54,7 @@ static bool step_guard_is_needed(const struct operation *operation)
         return false;
     if (step->kind == PLAN_MOVE)
         return step_guard_is_risky_move(operation, operation->step);
-    int node = step_guard_find(operation, step->node);
+    int node = step_node_index(operation, step->node);
     return operation->plan.kind != PLAN_CREATE ||
            (node != MODEL_NOBODY && operation->options.model->nodes[node]->replica);
 }
@@ -74,7 +67,7 @@ static bool step_guard_has_replies(const struct operation *operation)
     enum { RETURN_MS = 1000 };
     int awaited =
         step_current(operation)->peer_lost && client_now() - operation->guard.asked_at < RETURN_MS
-            ? step_guard_find(operation, step_current(operation)->peer)
+            ? step_node_index(operation, step_current(operation)->peer)
             : MODEL_NOBODY;
     bool all = model->merged_at > operation->guard.asked_at;
     for (size_t i = 0; all && i < model->node_count; i++) {
@@ -90,8 +83,8 @@ static bool step_guard_permits(
 {
     struct slot_set leaving = plan_leaving_slots(&operation->plan, step->peer);
     struct guard_request request = { .action = step_guards[step->kind].action,
-        .node = step_guard_find(operation, step->node),
-        .peer = step_guard_find(operation, step->peer),
+        .node = step_node_index(operation, step->node),
+        .peer = step_node_index(operation, step->peer),
         .copy = (enum recovery_copy)step->copy,
         .peer_lost = step->peer_lost,
         .peer_empty = step->peer_empty,
@@ -164,7 +157,7 @@ static void step_guard_decide(struct operation *operation)
     if (!step_guard_has_replies(operation))
         step_later(operation, LOOK_MS, step_guard_decide);
     else if (step_guards[step->kind].action == GUARD_DISCARD &&
-             step_guard_find(operation, step->node) == MODEL_NOBODY)
+             step_node_index(operation, step->node) == MODEL_NOBODY)
         step_done(operation); /* it has left, and may belong to another cluster by now */
     else if (step_guard_permits(operation, step, &error))
         step_guard_end(operation, NULL);
@@ -195,7 +188,7 @@ static void step_guard_check(struct operation *operation)
 static bool step_guard_drains(const struct operation *operation, int node)
 {
     struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
-    int index = step_guard_find(operation, node);
+    int index = step_node_index(operation, node);
     if (index == MODEL_NOBODY || slot_set_is_empty(&leaving))
         return false;
     const struct model_node *source = operation->options.model->nodes[index];
@@ -220,7 +213,7 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
 /* Redis can't report its hidden keys while it migrates or trims slots, so the last slot waits. */
 static bool step_guard_postpones(struct operation *operation)
 {
-    int source = step_guard_find(operation, step_current(operation)->peer);
+    int source = step_node_index(operation, step_current(operation)->peer);
     if (!step_guard_is_repeated(operation) || source == MODEL_NOBODY ||
         !operation->options.model->nodes[source]->hidden_keys_postponed)
         return false;
@@ -254,14 +247,14 @@ static bool step_guard_has_shard_keys(const struct operation *operation, int nod
 {
     const struct model *model = operation->options.model;
     const struct plan_step *step = step_current(operation);
-    int replica = step_guard_find(operation, step->node),
-        primary = step_guard_find(operation, step->peer);
+    int replica = step_node_index(operation, step->node),
+        primary = step_node_index(operation, step->peer);
     if (replica == MODEL_NOBODY || primary == MODEL_NOBODY ||
         !model_node_deletes_strays_if_promoted(model->nodes[replica]) ||
         model->nodes[primary]->replica)
         return false;
     return node == (guard_can_move_strays(model, primary) ? step->peer : step->node) &&
-           model->nodes[step_guard_find(operation, node)]->figures.database_count <=
+           model->nodes[step_node_index(operation, node)]->figures.database_count <=
                MODEL_DATABASES_MAX;
 }
 
@@ -281,7 +274,7 @@ static void step_guard_count(struct operation *operation)
     size_t count = 0;
     for (int n = 0; n < (int)plan->node_count; n++)
         if (moves ? step_guard_drains(operation, n) : step_guard_has_shard_keys(operation, n))
-            emptied[count++] = step_guard_find(operation, n);
+            emptied[count++] = step_node_index(operation, n);
     operation->guard.has_counted |= moves;
     if (count > 0)
         operation->guard.count =

@@ -47,9 +47,8 @@ static void step_libraries_end(struct operation *operation, const char *why)
 
 static int64_t step_libraries_count(const struct operation *operation, int node)
 {
-    const struct model *model = operation->options.model;
-    int index = model_find_id(model, &operation->plan.nodes[node].id);
-    return index != MODEL_NOBODY ? model->nodes[index]->figures.libraries : 0;
+    const struct model_node *known = step_node_in_model(operation, node);
+    return known != NULL ? known->figures.libraries : 0;
 }
 
 /* FUNCTION LIST has failed. If a node refuses it, INFO still has the number of libraries. */

@@ -262,7 +262,7 @@ static void step_atomic_explain_wait(struct operation *operation, int end)
 {
     struct move_atomic *atomic = &operation->move->atomic;
     const struct model *model = operation->options.model;
-    int primary = model_find_id(model, &operation->plan.nodes[end].id);
+    int primary = step_node_index(operation, end);
     if (atomic->told || client_now() - atomic->begun_at < QUICK_MS || primary == MODEL_NOBODY ||
         !model_node_is_slotd(model->nodes[primary]))
         return;
@@ -371,11 +371,10 @@ void step_atomic_send_batch(struct operation *operation)
 static int64_t step_atomic_most_keys(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
-    const struct model *model = operation->options.model;
     if (move->method.to_slotd || !node_id_is_set(&operation->plan.nodes[move->target].replicas[0]))
         return INT64_MAX;
-    int source = model_find_id(model, &operation->plan.nodes[move->source].id);
-    int64_t share = source != MODEL_NOBODY ? model->nodes[source]->figures.keys / EXPOSED_SHARE : 0;
+    const struct model_node *source = step_node_in_model(operation, move->source);
+    int64_t share = source != NULL ? source->figures.keys / EXPOSED_SHARE : 0;
     return share > EXPOSED_KEYS ? share : EXPOSED_KEYS;
 }
 

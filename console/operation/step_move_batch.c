@@ -15,20 +15,14 @@ enum {
 };
 
 /* NULL: the model doesn't have it. */
-static const struct model_node *step_batch_source(const struct operation *operation)
-{
-    const struct model *model = operation->options.model;
-    int source = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
-    return source != MODEL_NOBODY ? model->nodes[source] : NULL;
-}
-
 /* The average size of the slot's keys in bytes, or else that of the source's keys; 0: unknown. */
 static int64_t step_batch_estimate(const struct moving_slot *slot)
 {
     const struct model *model = slot->operation->options.model;
     if (model->slot_keys[slot->number] > 0 && model->slot_bytes[slot->number] > 0)
         return model->slot_bytes[slot->number] / model->slot_keys[slot->number];
-    const struct model_node *source = step_batch_source(slot->operation);
+    const struct model_node *source =
+        step_node_in_model(slot->operation, slot->operation->move->source);
     return source != NULL && source->figures.keys > 0 && source->figures.dataset > 0
                ? source->figures.dataset / source->figures.keys
                : 0;
@@ -82,7 +76,8 @@ static void step_batch_on_size(
 
 void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot *slot))
 {
-    const struct model_node *source = step_batch_source(slot->operation);
+    const struct model_node *source =
+        step_node_in_model(slot->operation, slot->operation->move->source);
     if (slot->keys == 1 || source == NULL || model_node_is_slotd(source) ||
         (source->figures.dataset > 0 && source->figures.dataset <= SMALL_SOURCE_BYTES)) {
         done(slot);

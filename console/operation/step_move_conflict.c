@@ -356,12 +356,10 @@ void step_move_conflict(struct moving_slot *slot)
 static void step_conflict_advise_on_version(
     const struct operation *operation, char *text, size_t size)
 {
-    const struct model *model = operation->options.model;
     const char *source = step_node_name(operation, operation->move->source),
                *target = step_node_name(operation, operation->move->target);
-    int index = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
-    if (index != MODEL_NOBODY &&
-        strcmp(model->nodes[index]->settings.values[SETTING_RDB_FORMAT], "valkey") == 0)
+    const struct model_node *known = step_node_in_model(operation, operation->move->source);
+    if (known != NULL && strcmp(known->settings.values[SETTING_RDB_FORMAT], "valkey") == 0)
         snprintf(text, size,
             "%s can't read the data format of %s. To finish or undo the move, first run CONFIG SET "
             "rdb-format redis on %s; change it back after the move",

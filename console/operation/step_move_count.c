@@ -267,10 +267,9 @@ bool step_count_ask_evictions(struct operation *part, void (*next)(struct operat
 {
     static const struct bytes argv[] = { { "INFO", 4 }, { "stats", 5 } };
     struct step_move *move = part->move;
-    const struct model *model = part->options.model;
-    int target = model_find_id(model, &part->plan.nodes[move->target].id);
-    if (!move->count.evictions_pending || target == MODEL_NOBODY ||
-        model->nodes[target]->figures.memory_max <= 0 || model_node_is_lost(model->nodes[target]))
+    const struct model_node *target = step_node_in_model(part, move->target);
+    if (!move->count.evictions_pending || target == NULL || target->figures.memory_max <= 0 ||
+        model_node_is_lost(target))
         return false;
     move->count.evictions_pending = false;
     move->count.after_evictions = next;

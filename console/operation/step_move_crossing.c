@@ -464,11 +464,9 @@ static void step_crossing_on_jobs(
 /* An atomic migration needs no client, and opens no slot. Only Redis lets one cross a move. */
 static void step_crossing_ask_jobs(struct operation *operation, int node)
 {
-    const struct model *model = operation->options.model;
-    int index = model_find_id(model, &operation->plan.nodes[node].id);
+    const struct model_node *known = step_node_in_model(operation, node);
     const struct bytes *argv;
-    if (index == MODEL_NOBODY ||
-        migration_job_commands(&model->nodes[index]->figures) != MIGRATION_REDIS)
+    if (known == NULL || migration_job_commands(&known->figures) != MIGRATION_REDIS)
         return;
     size_t argc = migration_job_list_command(MIGRATION_REDIS, &argv);
     operation->move->crossing.unanswered++;

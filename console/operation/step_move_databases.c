@@ -65,10 +65,9 @@ static void step_database_on_keyspace(
 
 static bool step_database_may_have_others(const struct operation *operation)
 {
-    const struct model *model = operation->options.model;
-    int index = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
-    return index == MODEL_NOBODY || capacity_count_databases(model->nodes[index]) > 1 ||
-           model_node_has_databases(model->nodes[index]);
+    const struct model_node *source = step_node_in_model(operation, operation->move->source);
+    return source == NULL || capacity_count_databases(source) > 1 ||
+           model_node_has_databases(source);
 }
 
 /* A migrating slot gets no new keys, so it is enough to list the databases once, and to look once

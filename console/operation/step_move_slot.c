@@ -303,12 +303,11 @@ static void step_slot_on_target_told(
 static void step_slot_tell_target_of_rest(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    const struct model *model = operation->options.model;
-    int target = model_find_id(model, &operation->plan.nodes[move->target].id);
-    if (move->target_told || target == MODEL_NOBODY)
+    const struct model_node *target = step_node_in_model(operation, move->target);
+    if (move->target_told || target == NULL)
         return;
     move->target_told = true;
-    const struct model_view *view = &model->nodes[target]->view;
+    const struct model_view *view = &target->view;
     for (size_t i = 0; i < view->move_count; i++) {
         char number[8];
         snprintf(number, sizeof number, "%u", view->moves[i].slot);

@@ -125,12 +125,11 @@ static struct finding_text step_parts_describe_evictions(const struct operation 
  * aren't moving slots right now are known only from the model. */
 static struct finding_text step_parts_describe_restart(struct operation *operation)
 {
-    const struct model *model = operation->options.model;
     struct finding_text text = { "" };
     for (int i = 0; i < (int)operation->plan.node_count; i++) {
-        int node = model_find_id(model, &operation->plan.nodes[i].id);
-        if (node != MODEL_NOBODY && !model->nodes[node]->replica)
-            step_count_check_run_id(operation, i, bytes_of(model->nodes[node]->run_id));
+        const struct model_node *node = step_node_in_model(operation, i);
+        if (node != NULL && !node->replica)
+            step_count_check_run_id(operation, i, bytes_of(node->run_id));
     }
     if (operation->restarted != NULL)
         text_print(text.text, sizeof text.text,

@@ -121,7 +121,7 @@ static void step_replica_on_link(
     bool syncs =
         !answers || (reply_field(info, "master_sync_in_progress", &link) && bytes_is(link, "1"));
     const struct model *model = operation->options.model;
-    int replica = model_find_id(model, &operation->plan.nodes[node].id);
+    int replica = step_node_index(operation, node);
     operation->waiting = up ? 0 : step_replica_count_idle(operation->waiting, syncs);
     if (up)
         step_ask_words(operation, node, step_replica_on_nodes, NULL, "CLUSTER", "NODES", NULL);
