@@ -336,7 +336,7 @@ static bool cli_plan_confirm_plan(
     struct error why;
     if (!cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?"))
         return false;
-    if (cli->options.yes || plan->evicts || plan->eviction == PLAN_EVICTION_ACCEPTED)
+    if (cli->options.yes || plan_accepts_eviction(plan))
         return true;
     cli_plan_count(cli, plan);
     return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);

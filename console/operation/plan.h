@@ -267,6 +267,14 @@ void plan_update_figures(struct plan *plan, const struct model *model);
 /* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit
  * below its maxmemory. If so, `why` names the node and the sizes. */
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why);
+/* The same for a single move of the plan. */
+bool plan_step_would_evict(const struct plan *plan, const struct plan_step *step,
+    const struct model *model, struct error *why);
+/* Whether the user has accepted evictions, with an option or by confirming the plan. */
+static inline bool plan_accepts_eviction(const struct plan *plan)
+{
+    return plan->evicts || plan->eviction == PLAN_EVICTION_ACCEPTED;
+}
 /* Appends advice to the `why` of plan_would_evict: how to avoid or accept a repair's evictions. */
 void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);
 

@@ -332,14 +332,16 @@ static bool plan_build_next_move(
     return true;
 }
 
-/* What a node of the plan does with the keys that it receives. Sets `why` unless it has room. */
-static enum capacity_room plan_build_find_room(
-    const struct plan *plan, const struct model *model, int target, struct error *why)
+/* What a node of the plan does with the keys that it receives in one step, or in all if `only` is
+ * NULL. Sets `why` unless it has room. */
+static enum capacity_room plan_build_find_room(const struct plan *plan, const struct model *model,
+    int target, const struct plan_step *only, struct error *why)
 {
     int index = model_find_id(model, &plan->nodes[target].id);
     struct capacity_arrival arrival = { 0 };
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        if (move.step->node != target || move.from == MODEL_NOBODY)
+        if (move.step->node != target || move.from == MODEL_NOBODY ||
+            (only != NULL && move.step != only))
             continue;
         arrival.bytes += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
@@ -352,15 +354,21 @@ static enum capacity_room plan_build_find_room(
 
 bool plan_build_evicts_at(const struct plan *plan, const struct model *model, int target)
 {
-    return plan_build_find_room(plan, model, target, NULL) == CAPACITY_EVICTS;
+    return plan_build_find_room(plan, model, target, NULL, NULL) == CAPACITY_EVICTS;
 }
 
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why)
 {
     for (int n = 0; n < (int)plan->node_count; n++)
-        if (plan_build_find_room(plan, model, n, why) == CAPACITY_EVICTS)
+        if (plan_build_find_room(plan, model, n, NULL, why) == CAPACITY_EVICTS)
             return true;
     return false;
+}
+
+bool plan_step_would_evict(const struct plan *plan, const struct plan_step *step,
+    const struct model *model, struct error *why)
+{
+    return plan_build_find_room(plan, model, step->node, step, why) == CAPACITY_EVICTS;
 }
 
 void plan_note_memory(struct plan *plan, const struct model *model)
@@ -371,7 +379,7 @@ void plan_note_memory(struct plan *plan, const struct model *model)
     plan->memory_notes.start = strlen(plan->notes);
     plan->evicts = false;
     for (int n = 0; n < (int)plan->node_count; n++) {
-        enum capacity_room room = plan_build_find_room(plan, model, n, &why);
+        enum capacity_room room = plan_build_find_room(plan, model, n, NULL, &why);
         plan->evicts |= room == CAPACITY_EVICTS;
         if (room != CAPACITY_HAS_ROOM)
             plan_note(plan, "%s", why.text);

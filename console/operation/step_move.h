@@ -143,6 +143,13 @@ struct move_last {
     int64_t decided_at;       /* client_now(); 0: never */
 };
 
+/* The poll of the target's memory, see step_move_room.c. */
+struct move_room {
+    int64_t asked_at; /* client_now() */
+    uint64_t rounds;  /* of the model, when the poll is complete */
+    void (*next)(struct operation *operation);
+};
+
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
     uint32_t *sent;         /* owned; by slot. NULL: none yet */
@@ -218,6 +225,7 @@ struct step_move {
     struct move_atomic atomic;
     struct move_roles roles;
     struct move_last last;
+    struct move_room room;
     /* Owned, for step_move_checks.c: to the target, then to its replicas. NULL: not needed yet. */
     struct client_node *members[1 + PLAN_REPLICAS_MAX];
 
@@ -353,6 +361,14 @@ void step_roles_check_run_id(struct operation *operation, int node, struct bytes
  * now, and a refusal makes the step fail. Then step_check_continue is called in an atomic batch,
  * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
 bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
+
+/* --- step_move_room.c --- */
+
+/* Whether the target evicts keys at its maxmemory, and the user hasn't accepted evictions. */
+bool step_room_is_limited(const struct operation *operation);
+/* Calls `next` if the keys of the step still fit, perhaps before it returns. Otherwise the step
+ * fails. It uses the timer of step_later. */
+void step_room_check(struct operation *operation, void (*next)(struct operation *operation));
 
 /* --- step_move_gossip.c --- */
 

@@ -109,7 +109,7 @@ static void step_count_report_evictions(struct operation *operation)
     move->count.evictions_pending = false;
     operation->whole->keys_evicted += evicted;
     format_keys(&keys, evicted);
-    if (operation->plan.evicts || operation->plan.eviction == PLAN_EVICTION_ACCEPTED) {
+    if (plan_accepts_eviction(&operation->plan)) {
         step_log(operation, "%s evicted %s during the move", target, keys.text);
         return;
     }

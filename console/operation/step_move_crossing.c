@@ -21,7 +21,8 @@
  * token continues after PRIORITY_MS.
  *
  * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
- * for any other slotctl that moves slots of its nodes.
+ * for any other slotctl that moves slots of its nodes. Moves to a target that evicts keys also take
+ * turns (step_move_room.c).
  *
  * An open slot whose move was interrupted is no reason to wait. A target that hangs ends the move:
  * it may be running a MIGRATE of another program. */
@@ -107,6 +108,12 @@ static void step_crossing_go_on(struct operation *operation)
     }
 }
 
+static void step_crossing_enter(struct operation *operation)
+{
+    step_count_begin(operation);
+    step_move_replicas_begin(operation);
+}
+
 static void step_crossing_is_clear(struct operation *operation)
 {
     struct move_crossing *crossing = &operation->move->crossing;
@@ -122,10 +129,9 @@ static void step_crossing_is_clear(struct operation *operation)
             crossing->begun |= operation->move->slots[i].busy && operation->move->slots[i].opened;
         step_crossing_go_on(operation);
     }
-    if (first) {
-        step_count_begin(operation);
-        step_move_replicas_begin(operation);
-    } else if (operation->report.outcome == OPERATION_RUNNING)
+    if (first)
+        step_room_check(operation, step_crossing_enter);
+    else if (operation->report.outcome == OPERATION_RUNNING)
         step_move_begin(operation);
 }
 
@@ -410,6 +416,12 @@ static void step_crossing_on_clients(
             snprintf(crossing->found, sizeof crossing->found,
                 "another slotctl is moving slots of %s (connection name %.*s), and Redis runs one "
                 "atomic migration at a time",
+                step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
+        else if (!crossing->entered && end == CROSSING_TARGET && step_others_receives(&other) &&
+                 step_others_is_foreign_move(&other) && step_room_is_limited(operation))
+            snprintf(crossing->found, sizeof crossing->found,
+                "another slotctl is moving slots to %s (connection name %.*s), which evicts keys "
+                "if the two moves together exceed its maxmemory",
                 step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
         else if (crossing->found[0] == '\0' && !has_rival && !is_nameless &&
                  step_crossing_is_tool(&other, end, crossing->open[end]))

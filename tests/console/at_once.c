@@ -171,6 +171,43 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* Each move fits below the target's maxmemory, but both together don't. */
+static void two_moves_make_their_target_evict_nothing(void)
+{
+    enum { VALUES = 300, VALUE_BYTES = 20000 };
+    static const char *const tags[] = { "{b}", "{a}" };
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *target = cluster->nodes[1];
+    const char *value = scratch_printf("%0*d", VALUE_BYTES, 0);
+    pid_t pids[2];
+    int failed = 0, status;
+    for (int i = 0; i < 2 * VALUES; i++)
+        node_expect(cluster->nodes[i % 2 * 2], "OK", "SET %s%d %s", tags[i % 2], i, value);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + VALUES * VALUE_BYTES * 17 / 10);
+    node_expect(target, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    for (int i = 0; i < 2; i++) {
+        const char *output = scratch_printf("%s/reshard.%d", scratch_folder(), i);
+        pids[i] = slotctl_start(
+            output, scratch_printf("-p %d reshard --to %d --range %u --yes", node_port(target),
+                        node_port(target), slot_of_key(bytes_of(tags[i]))));
+        wait_until(
+            LIMIT_MS, slotctl_has_ended(pids[i]) ||
+                          (file_exists(output) && strstr(file_read(output, NULL), "waiting: ")));
+        cr_assert_not(slotctl_has_ended(pids[i]), "%s", file_read(output, NULL));
+    }
+    node_expect(target, "OK", "CLIENT SETNAME finished");
+    for (int i = 0; i < 2; i++) {
+        waitpid(pids[i], &status, 0);
+        failed += status != 0;
+    }
+    shell_run(LIMIT_MS, &slotctl_output, "cat %s/reshard.*", scratch_folder());
+    cr_expect(failed == 1 && slotctl_printed("has grown since the plan"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_keys(cluster), 2 * VALUES, "%s", slotctl_output);
+}
+
+TEST_BOTH(console_at_once, two_moves_make_their_target_evict_nothing, CASE_TEST)
+
 /* Moves slot 0 from the first node to the second. Returns when its first keys have arrived. */
 static pid_t start_slow_move(struct cluster *cluster, const char *output)
 {
