@@ -88,6 +88,21 @@ void restore_find_unsure_primary(struct restore *restore)
     }
 }
 
+/* A damaged file may be that of an interrupted run of this restore. Returns an exit code. */
+static int restore_check_damaged(struct restore *restore)
+{
+    struct error told = { "" };
+    if (!restore->cli->options.dry_run)
+        operation_file_set_damaged_aside(&told);
+    if (told.text[0] == '\0')
+        return CLI_DONE;
+    return cli_fail(restore->cli, CLI_PROBLEM,
+        "nothing was written: %s\n"
+        "if it was an interrupted run of this restore, repeating the command starts over, and "
+        "overwrites what clients have written since; --missing instead of --replace keeps that",
+        told.text);
+}
+
 int restore_continue(struct restore *restore)
 {
     struct cli *cli = restore->cli;
@@ -131,6 +146,8 @@ int restore_continue(struct restore *restore)
                     restore->unsure.text);
         }
     }
+    if (restore->replace && restore->note == NULL && entries.damaged != 0)
+        code = restore_check_damaged(restore);
     operation_file_free_all(&entries);
     buffer_free(&line);
     return code;

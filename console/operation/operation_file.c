@@ -209,6 +209,19 @@ void operation_file_read_all(struct operation_entries *entries)
     }
 }
 
+void operation_file_set_damaged_aside(struct error *told)
+{
+    struct operation_entries entries = { 0 };
+    struct error error;
+    told->text[0] = '\0';
+    int folder = operation_file_lock_folder(false, &error);
+    if (folder >= 0) {
+        operation_file_scan(folder, &entries, told);
+        close(folder);
+    }
+    operation_file_free_all(&entries);
+}
+
 void operation_file_free_all(struct operation_entries *entries)
 {
     for (size_t i = 0; i < entries->count; i++) {

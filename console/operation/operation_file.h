@@ -86,6 +86,8 @@ struct operation_entries {
 /* Reads all files. There are none where the folder can't be read. */
 void operation_file_read_all(struct operation_entries *entries);
 void operation_file_free_all(struct operation_entries *entries);
+/* Renames the files that can't be read. `told` names them; it is empty if none was renamed. */
+void operation_file_set_damaged_aside(struct error *told);
 /* Removes the file, unless the operation runs. */
 bool operation_file_remove(unsigned number, struct error *error);
 

@@ -135,6 +135,25 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
     return resume;
 }
 
+Test(console_restore_interrupted, a_restore_whose_file_is_damaged_does_not_start_over, CASE_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    int port = node_port(node);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", port, scratch_path("b"));
+    node_expect(node, "OK", "SET key saved");
+    cr_assert_eq(slotctl("-p %d backup %s", port, scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "SET key newer");
+    cr_assert_eq(shell_run(5000, NULL,
+                     "umask 077; cd $XDG_STATE_HOME; mkdir -p slotctl/operations; "
+                     "echo '{' > slotctl/operations/1"),
+        0);
+    cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("1.damaged"), "%s", slotctl_output);
+    node_expect(node, "newer", "GET key");
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    node_expect(node, "saved", "GET key");
+}
+
 static void resumed_restore_leaves_newer_writes(void)
 {
     struct node *node = node_start_owner("%s", at_once);
