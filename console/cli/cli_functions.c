@@ -28,6 +28,15 @@ struct bytes cli_functions_name(struct bytes code)
     return (struct bytes){ name, len };
 }
 
+struct bytes cli_functions_code(const redisReply *library)
+{
+    struct bytes field, code = BYTES("");
+    for (size_t i = 0; i + 1 < library->elements; i += 2)
+        if (reply_text(library->element[i], &field) && bytes_is(field, "library_code"))
+            reply_text(library->element[i + 1], &code);
+    return code;
+}
+
 bool cli_functions_add(struct cli_functions *functions, struct bytes code)
 {
     struct bytes name = cli_functions_name(code);
@@ -50,6 +59,31 @@ void cli_functions_free(struct cli_functions *functions)
     *functions = (struct cli_functions){ 0 };
 }
 
+/* Whether a primary has other code under the name of this library. Loading it on the remaining ones
+ * would make the result of a function depend on the slot. */
+static bool cli_functions_find_other_version(
+    struct cli *cli, struct cli_nodes *nodes, struct bytes code)
+{
+    struct bytes name = cli_functions_name(code);
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("LIBRARYNAME"), name,
+        BYTES("WITHCODE") };
+    cli_nodes_ask(cli, nodes, argv, 5);
+    for (size_t i = 0; i < nodes->count; i++) {
+        const redisReply *reply = nodes->items[i].reply;
+        for (size_t j = 0; reply != NULL && j < reply->elements; j++) {
+            struct bytes other = cli_functions_code(reply->element[j]);
+            if (!bytes_equal(cli_functions_name(other), name) || bytes_equal(other, code))
+                continue;
+            cli_announce(cli,
+                "the function library %.*s was not loaded, because %s has a different version; "
+                "--replace overwrites it",
+                BYTES_SHOWN(name, 80), nodes->items[i].name);
+            return true;
+        }
+    }
+    return false;
+}
+
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal)
 {
@@ -63,6 +97,10 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         const struct cli_node *failed = NULL;
         bool there = false;
         argv[argc] = buffer_bytes(&functions->codes[i]);
+        if (!replace && cli_functions_find_other_version(cli, &nodes, argv[argc])) {
+            known++;
+            continue;
+        }
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(nodes.items[j].error))

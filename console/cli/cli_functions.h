@@ -4,6 +4,8 @@
 
 #include "console/cli/cli_keys.h"
 
+struct redisReply;
+
 /* Libraries with different names. Start with it zeroed. */
 struct cli_functions {
     struct buffer *codes; /* owned: the source code of each */
@@ -15,8 +17,10 @@ bool cli_functions_add(struct cli_functions *functions, struct bytes code);
 void cli_functions_free(struct cli_functions *functions); /* and zeroes it */
 /* The name in the first line of a library's code, or that line if it has none. */
 struct bytes cli_functions_name(struct bytes code);
-/* Loads these libraries on all primaries, and prints their number. Existing
- * libraries are kept unless `replace` is set. On failure, returns false and sets keys->failure.
+/* The code in an element of the reply to FUNCTION LIST WITHCODE; empty if it has none. */
+struct bytes cli_functions_code(const struct redisReply *library);
+/* Loads these libraries on all primaries, and prints their number. Unless `replace` is set, a
+ * library is skipped on all of them if any has another version of it. On failure, returns false and sets keys->failure.
  * Libraries that a node refuses are listed in `refusal`, which is otherwise left as it is; if it is
  * NULL, they are a failure. */
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,

@@ -9,11 +9,8 @@
 static void import_add_library(
     struct import *import, const struct address *source, const redisReply *library)
 {
-    struct bytes field, code = BYTES("");
+    struct bytes code = cli_functions_code(library);
     char address[ADDRESS_TEXT_MAX];
-    for (size_t i = 0; i + 1 < library->elements; i += 2)
-        if (reply_text(library->element[i], &field) && bytes_is(field, "library_code"))
-            reply_text(library->element[i + 1], &code);
     if (cli_functions_add(&import->functions, code))
         return;
     struct bytes name = cli_functions_name(code);

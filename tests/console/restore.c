@@ -239,6 +239,22 @@ Test(console_restore, restore_fails_if_a_file_changes_after_its_check, CASE_TEST
     }
 }
 
+Test(console_restore, import_leaves_no_two_versions_of_a_library, CASE_TEST)
+{
+    static const char code[] =
+        "#!lua name=lib\nredis.register_function('f', function() return %d end)";
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start("");
+    node_expect(source, "lib", "FUNCTION LOAD %s", scratch_printf(code, 1));
+    node_expect(cluster->nodes[1], "lib", "FUNCTION LOAD %s", scratch_printf(code, 2));
+    cr_expect(
+        slotctl("-p %d --yes import %s", cluster_first_port(cluster), node_address(source)) == 0 &&
+            slotctl_printed("has a different version"),
+        "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "[]", "FUNCTION LIST");
+    node_expect(cluster->nodes[1], "2", "FCALL f 0");
+}
+
 Test(console_restore, import_copies_the_libraries_of_all_primaries)
 {
     static const char code[] =
