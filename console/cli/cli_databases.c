@@ -25,15 +25,18 @@ void cli_databases_free(struct cli_databases *databases)
 
 /* Whether no node refuses to select it. A Valkey replica without the database would put its keys
  * into another one. */
-static bool cli_databases_are_there(struct cli *cli, uint64_t number)
+static bool cli_databases_are_there(
+    struct cli_databases *databases, struct cli *cli, uint64_t number)
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes select[] = { BYTES("SELECT"), { text, number_format_unsigned(text, number) } };
     struct cli_nodes nodes = { 0 };
     bool there = number <= DATABASE_MAX && cli_nodes_choose(cli, "", NULL, &nodes) == CLI_DONE;
     cli_nodes_ask(cli, &nodes, select, 2);
-    for (size_t i = 0; i < nodes.count; i++)
+    for (size_t i = 0; i < nodes.count; i++) {
         there &= reply_is_temporary(nodes.items[i].reply) || nodes.items[i].error[0] == '\0';
+        databases->is_denied |= reply_error_is(nodes.items[i].reply, "NOPERM");
+    }
     select[1] = BYTES("0"); /* these connections are shared */
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++)
@@ -55,7 +58,7 @@ struct cli_database *cli_databases_find(
     if (databases->only >= 0) {
         database->copied = number == (uint64_t)databases->only;
     } else {
-        database->copied = number == 0 || cli_databases_are_there(cli, number);
+        database->copied = number == 0 || cli_databases_are_there(databases, cli, number);
         database->missing = !database->copied;
         database->target = database->copied ? (unsigned)number : 0;
     }
@@ -88,9 +91,10 @@ int cli_databases_check(const struct cli_databases *databases, struct cli *cli)
     int code = CLI_DONE;
     if (missing > 0)
         code = cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because not every node has these databases "
-            "(cluster-databases): %.*s\n"
+            "nothing was written, because %s: %.*s\n"
             "--from-database N selects the keys of database N, and writes them to database 0",
+            databases->is_denied ? "this user may not select these databases on every node (NOPERM)"
+                                 : "not every node has these databases (cluster-databases)",
             (int)list.len, list.data);
     buffer_free(&list);
     return code;

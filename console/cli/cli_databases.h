@@ -16,7 +16,8 @@ struct cli_database {
 struct cli_databases {
     struct cli_database *items; /* owned */
     size_t count, capacity;
-    int64_t only; /* -1: all, or the value of CLI_DATABASES_OPTION */
+    int64_t only;   /* -1: all, or the value of CLI_DATABASES_OPTION */
+    bool is_denied; /* a database counts as missing because of the user's permissions */
 };
 
 #define CLI_DATABASES_OPTION                                                                       \

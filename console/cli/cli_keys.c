@@ -168,7 +168,8 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     struct cli_keys *keys = request->keys;
     char where[ADDRESS_TEXT_MAX];
     struct error error;
-    const char *type = rdb_type_name((uint8_t)request->payload.data[0]);
+    const char *type =
+        request->payload.len > 0 ? rdb_type_name((uint8_t)request->payload.data[0]) : "deletion";
     error_set(&error, "%.*s (%s)", BYTES_SHOWN(why, 120), type);
     cli_keys_report_refused(
         keys->cli, &keys->refused, request->database, buffer_bytes(&request->name), error.text);
@@ -177,8 +178,9 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     address_format(where, &request->owner);
     bool has_reason =
         reply_bad_format_reason(why).len > 0 || bytes_start_with(why, BYTES("NOPERM"));
-    error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
-        type, has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
+    error_set(&error, "%.60s rejects %s%.70s (%s)%s: %.*s", where,
+        request->payload.len > 0 ? "the value of " : "", keys->refused.names, type,
+        has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
         BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
 }
@@ -192,9 +194,9 @@ int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys)
 }
 
 /* Other errors are about the node, or about the command. */
-static bool cli_keys_is_about_key(const redisReply *reply)
+static bool cli_keys_is_about_key(const struct cli_keys_request *request, const redisReply *reply)
 {
-    return reply_error_is(reply, "ERR") ||
+    return (reply_error_is(reply, "ERR") && request->payload.len > 0) ||
            (reply_error_is(reply, "NOPERM") && strstr(reply->str, "to access") != NULL);
 }
 
@@ -219,8 +221,10 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
         keys->bytes += (int64_t)request->payload.len;
     } else if (reply_error_is(reply, "BUSYKEY")) {
         cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
-    } else if (request->payload.len > 0 && cli_keys_is_about_key(reply)) {
-        cli_keys_refuse(request, text);
+    } else if (cli_keys_is_about_key(request, reply)) {
+        if (request->payload.len > 0 ||
+            request->replace) /* otherwise it is reported when written */
+            cli_keys_refuse(request, text);
     } else {
         char where[ADDRESS_TEXT_MAX];
         struct error error;

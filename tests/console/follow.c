@@ -321,6 +321,22 @@ Test(console_follow, keys_refused_before_and_while_following_are_all_reported)
     expect_end(1, "2 keys refused: first, later");
 }
 
+Test(console_follow, continues_after_a_deletion_that_is_denied, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "OK", "SET private 1");
+    start_import(source, "");
+    wait_until_following();
+    node_expect(target->nodes[0], "OK", "ACL SETUSER default resetkeys ~public");
+    node_expect(source, "1", "DEL private");
+    wait_until(30000, has_printed("NOPERM"));
+    node_expect(source, "OK", "SET public 2");
+    kill(import, SIGUSR1);
+    expect_end(1, "1 key refused: private");
+    node_expect(target->nodes[0], "2", "GET public");
+}
+
 Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
 {
     struct node *source = node_start("%s", quick_sync);

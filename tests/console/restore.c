@@ -177,6 +177,39 @@ Test(console_restore, import_needs_the_databases_on_replicas, VARIANT_TEST)
     cr_expect(slotctl_printed("not every node has these databases"), "%s", slotctl_output);
 }
 
+static void keys_that_the_user_may_not_access_are_listed(void)
+{
+    struct node *source = node_start_owner("%s", at_once), *target = node_start_owner("");
+    const char *options = scratch_printf("-p %d --user app -a secret --yes", node_port(target));
+    node_expect(source, "OK", "MSET {a}1 1 {a}2 2");
+    node_expect(source, "OK", "SET private 3");
+    node_expect(target, "OK", "ACL SETUSER app on >secret +@all ~{a}*");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(source), scratch_path("b")), 0, "%s", slotctl_output);
+    const char *commands[] = { scratch_printf("import %s", node_address(source)),
+        scratch_printf("restore %s --replace", scratch_path("b")) };
+    for (int i = 0; i < 2; i++) {
+        node_expect(target, "OK", "FLUSHALL");
+        cr_expect(slotctl("%s %s", options, commands[i]) == 1 &&
+                      slotctl_printed("1 key refused: private"),
+            "%s", slotctl_output);
+        node_expect(target, "2", "DBSIZE");
+    }
+}
+
+TEST_BOTH(console_restore, keys_that_the_user_may_not_access_are_listed, CASE_TEST)
+
+Test(console_restore, import_says_that_select_is_denied, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_owner("cluster-databases 4\n");
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET key value");
+    node_expect(target, "OK", "ACL SETUSER default -select");
+    cr_expect(slotctl("-p %d --yes import %s", node_port(target), node_address(source)) == 1 &&
+                  slotctl_printed("may not select these databases"),
+        "%s", slotctl_output);
+}
+
 Test(console_restore, import_continues_after_a_value_that_is_too_large, VARIANT_TEST)
 {
     struct node *source = node_start("rdbcompression no\n"),
