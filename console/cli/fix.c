@@ -3,6 +3,7 @@
 #include "console/cli/cli_findings.h"
 #include "console/cli/cli_plan.h"
 #include "console/model/format.h"
+#include "console/model/poll.h"
 
 enum {
     FIX_ACCEPT_LOSS,
@@ -420,6 +421,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     struct fix fix = { .cli = cli, .arguments = arguments };
     if (!fix_read_options(&fix, arguments))
         return CLI_USAGE;
+    model_poll_ask_all_settings(cli_model_unasked(cli)); /* for the ACL users of replicas */
     if (cli_find_all(cli, fix_needs_monitor(arguments), false) == NULL)
         return CLI_NO_CONNECTION;
     cli_findings_confirm(cli);

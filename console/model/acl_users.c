@@ -144,3 +144,36 @@ void acl_users_write_missing(struct bytes users, struct bytes others, struct buf
         words_quote(out, (struct bytes){ name.data, name.len < NAMES_MAX ? name.len : NAMES_MAX });
     }
 }
+
+/* Whether the rule allows or denies the command, which is in the categories of PSYNC. */
+static bool acl_users_rule_covers(struct bytes rule, const char *command)
+{
+    static const char *const categories[] = { "@all", "@admin", "@dangerous", "@slow" };
+    if (!bytes_start_with(rule, BYTES("+")) && !bytes_start_with(rule, BYTES("-")))
+        return false;
+    struct bytes name = { rule.data + 1, rule.len - 1 };
+    for (size_t i = 0; i < sizeof categories / sizeof *categories; i++)
+        if (bytes_is(name, categories[i]))
+            return true;
+    return bytes_is(name, command);
+}
+
+bool acl_users_deny_replication(struct bytes users, const char *name)
+{
+    struct bytes rules;
+    bool psync = false, sync = false;
+    if (users.len == 0 || users.data[0] == ' ')
+        return false;
+    if (!acl_users_find(users, bytes_of(name), &rules))
+        return true;
+    while (rules.len > 0) {
+        struct bytes rule = bytes_cut(&rules, ' ');
+        if (bytes_is(rule, "off"))
+            return true;
+        if (bytes_start_with(rule, BYTES("("))) /* a selector may allow it */
+            return false;
+        psync = acl_users_rule_covers(rule, "psync") ? rule.data[0] == '+' : psync;
+        sync = acl_users_rule_covers(rule, "sync") ? rule.data[0] == '+' : sync;
+    }
+    return !psync && !sync;
+}

@@ -20,5 +20,8 @@ void acl_users_compare(
 /* Appends the names of the users that `users` has and `others` lacks, up to about 100 bytes
  * of them. Appends nothing if either text has no users. */
 void acl_users_write_missing(struct bytes users, struct bytes others, struct buffer *out);
+/* Whether a replica that logs in as this user is certain to be refused. False if the text has no
+ * users. */
+bool acl_users_deny_replication(struct bytes users, const char *name);
 
 #endif

@@ -1,6 +1,7 @@
 #include "console/model/spare.h"
 
 #include "common/text.h"
+#include "console/model/acl_users.h"
 #include "console/model/capacity.h"
 #include "console/model/recovery.h"
 #include "console/model/replica_json.h"
@@ -43,6 +44,11 @@ const char *spare_find_sync_obstacle(
     if (primary->figures.clients_max > 0 &&
         model_node_count_connections(primary) >= primary->figures.clients_max)
         return "the primary has reached maxclients";
+    const char *user = node->settings.values[SETTING_PRIMARY_USER];
+    if (node->settings.known[SETTING_PRIMARY_USER] &&
+        acl_users_deny_replication(
+            buffer_bytes(&primary->users), user[0] != '\0' ? user : "default"))
+        return "the primary doesn't allow the replica's ACL user to run PSYNC";
     return setting_has_wrong_password(&node->settings, &primary->settings)
                ? "the replica's masterauth is not the primary's password"
                : NULL;

@@ -237,6 +237,19 @@ Test(console_findings_load, finds_shards_on_one_host, VARIANT_TEST)
         slotctl_output);
 }
 
+Test(console_findings_load, no_replica_is_moved_to_a_primary_that_denies_psync, CASE_TEST)
+{
+    start_cluster(1, "bind 127.0.0.1 127.0.0.2\n");
+    for (int i = 2; i < cluster->count; i += 3)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET cluster-announce-ip 127.0.0.2");
+    expect_found_at(port, "one-host", "warning", primaries, "and all its replicas are on one host");
+    const char *fix = scratch_printf("-h 127.0.0.2 -p %d fix one-host --dry-run", port);
+    wait_until(FINDING_LIMIT_MS, (slotctl("%s", fix), slotctl_printed("until the data is copied")));
+    node_expect(cluster->nodes[2], "OK", "ACL SETUSER default -psync -sync");
+    slotctl("%s", fix);
+    cr_expect_not(slotctl_printed("until the data is copied"), "%s", slotctl_output);
+}
+
 static bool has_run_monitor(struct node *node)
 {
     return strstr(node_text(node, "INFO commandstats"), "cmdstat_monitor") != NULL;
