@@ -276,13 +276,15 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     return *code == CLI_DONE;
 }
 
-/* The next finding from `at` on that is to be repaired; NULL: there is none. */
+/* The next finding from `at` on that is to be repaired; NULL: there is none. The list is read twice:
+ * nodes are introduced to each other first, because other repairs may need that. */
 static const struct finding *fix_next(const struct fix *fix, size_t *at)
 {
     const struct findings *findings = &fix->cli->model->findings;
-    while (*at < findings->count) {
-        const struct finding *finding = findings->items[(*at)++];
-        if (fix_is_wanted(fix, finding))
+    while (*at < 2 * findings->count) {
+        bool is_first_pass = *at < findings->count;
+        const struct finding *finding = findings->items[(*at)++ % findings->count];
+        if (fix_is_wanted(fix, finding) && (finding->repair == REPAIR_MEET) == is_first_pass)
             return finding;
     }
     return NULL;

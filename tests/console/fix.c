@@ -612,6 +612,19 @@ Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_
     node_expect(cluster_owner_of_slot(cluster, 0), "value", "GET {06S}");
 }
 
+/* The target can't import the slot from a node that it doesn't know. */
+Test(console_fix, nodes_meet_before_their_open_slot_is_closed, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    unsigned slot = slot_of_key(BYTES("{a}"));
+    node_expect(source, "OK", "SET {a} value");
+    node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
+    node_expect(target, "OK", "CLUSTER FORGET %s", node_id(source));
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(source)), 0, "%s", slotctl_output);
+    node_expect(cluster_owner_of_slot(cluster, slot), "value", "GET {a}");
+}
+
 Test(console_fix, a_forgotten_owner_is_met_again_before_its_keys_are_moved, CASE_TEST)
 {
     struct cluster *cluster = start_cluster("");
