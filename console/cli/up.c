@@ -222,6 +222,10 @@ static int up_wait_for_cluster(struct up *up)
 {
     struct cli *cli = up->cli;
     struct buffer alone = { 0 };
+    const struct address *member = &cli->options.seed;
+    for (size_t i = cli->model->node_count; i-- > 0;)
+        if (cli->model->nodes[i]->has_view && !up_is_alone(cli->model->nodes[i]))
+            member = &cli->model->nodes[i]->address;
     for (size_t i = 0; i < cli->model->node_count; i++)
         if (up_is_alone(cli->model->nodes[i]))
             buffer_printf(&alone, " 127.0.0.1:%u", cli->model->nodes[i]->address.port);
@@ -229,7 +233,7 @@ static int up_wait_for_cluster(struct up *up)
                               : cli_fail(cli, CLI_PROBLEM,
                                     "a cluster already exists, but some of these nodes aren't in "
                                     "it; to add them: %s add%.*s",
-                                    client_command(cli->client, &cli->options.seed).text,
+                                    client_command(cli->client, member).text,
                                     BYTES_SHOWN(buffer_bytes(&alone), 500));
     buffer_free(&alone);
     return code;
