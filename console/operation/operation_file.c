@@ -490,6 +490,9 @@ void operation_file_change_id(
         return;
     char *text = memory_alloc_zeroed((size_t)file->state_at + 1, 1);
     bool ok = pread(file->fd, text, (size_t)file->state_at, 0) == file->state_at;
+    char *exempt = strstr(text, "\"without_aof\":"); /* it describes the old process */
+    if (exempt != NULL)
+        memset(exempt, ' ', strcspn(exempt, "}"));
     for (char *at = text; ok && (at = strstr(at, old->text)) != NULL; at += NODE_ID_LEN)
         ok = pwrite(file->fd, id->text, NODE_ID_LEN, at - text) == NODE_ID_LEN;
     free(text);

@@ -53,7 +53,7 @@ void operation_file_took_effect(struct operation_file *file);
  * NULL. */
 void operation_file_set_unconfirmed(
     struct operation_file *file, const struct node_id *target, json_t *position);
-/* Immediately replaces a node's ID wherever the file names it. `file` may be NULL. */
+/* Immediately replaces a node's ID wherever the file names it, except in "without_aof". `file` may be NULL. */
 void operation_file_change_id(
     struct operation_file *file, const struct node_id *old, const struct node_id *id);
 /* If the operation fails now, nothing is left to be continued: everything is as it was before, or
