@@ -615,13 +615,16 @@ Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_
 /* The target can't import the slot from a node that it doesn't know. */
 Test(console_fix, nodes_meet_before_their_open_slot_is_closed, CASE_TEST)
 {
+    setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = start_cluster("");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     unsigned slot = slot_of_key(BYTES("{a}"));
     node_expect(source, "OK", "SET {a} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {a} 0 5000", node_port(target));
     node_expect(target, "OK", "CLUSTER FORGET %s", node_id(source));
-    cr_expect_eq(slotctl("-p %d fix --yes", node_port(source)), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(cluster->nodes[2])), 0, "%s", slotctl_output);
     node_expect(cluster_owner_of_slot(cluster, slot), "value", "GET {a}");
 }
 

@@ -188,16 +188,21 @@ TEST_BOTH(console_interrupted, a_reshard_that_was_undone_by_hand_is_forgotten)
 Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
-    struct node *source = cluster->nodes[0], *spare = cluster_add_node(cluster, NULL);
+    struct node *source = cluster->nodes[0];
     int port = node_port(source);
+    node_expect(source, "OK", "SET {06S} value");
     node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
     node_text(source, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
     fail_at(cluster, "0", 0);
     node_expect(source, "OK", "ACL SETUSER default +@all");
+    int64_t uptime = node_info_number(source, "uptime_in_seconds");
+    wait_until(20000, node_info_number(source, "uptime_in_seconds") > uptime + 2);
+    struct node *spare = cluster_add_node(cluster, NULL); /* clearly younger than the reshard */
     cr_assert_eq(slotctl("-p %d replace %d %s --yes", port, node_port(cluster->nodes[2]),
                      node_address(spare)),
         0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("has restarted"), "%s", slotctl_output);
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), spare);
 }
 

@@ -189,7 +189,7 @@ static void keys_that_the_user_may_not_access_are_listed(void)
     const char *commands[] = { scratch_printf("import %s", node_address(source)),
         scratch_printf("restore %s --replace", scratch_path("b")) };
     for (int i = 0; i < 2; i++) {
-        node_expect(target, "OK", "FLUSHALL");
+        node_expect(target, i == 0 ? "0" : "1", "DEL {a}1");
         cr_expect(slotctl("%s %s", options, commands[i]) == 1 &&
                       slotctl_printed("1 key refused: private"),
             "%s", slotctl_output);
