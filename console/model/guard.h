@@ -64,4 +64,19 @@ bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 
+/* --- parts of guard_permits, for guard*.c only; nodes are indexes in the model --- */
+
+/* The primary of a replica; MODEL_NOBODY if the node is none, or the model lacks its primary. */
+int guard_primary_of(const struct model *model, int node);
+bool guard_check_retire(const struct model *model, int node, struct error *error);
+bool guard_check_emptied(
+    const struct model *model, int index, const struct slot_set *leaving, struct error *error);
+bool guard_check_strays(const struct model *model, int heir, int primary, struct error *error);
+bool guard_check_inherits_moves(
+    const struct model *model, int replica, int primary, struct error *error);
+bool guard_check_hand_over(
+    const struct model *model, int replica, int primary, struct error *error);
+bool guard_check_take_over(
+    const struct model *model, const struct guard_request *request, struct error *error);
+
 #endif

@@ -1,0 +1,195 @@
+/* The guard's checks before a replica is promoted. */
+#include "console/model/guard.h"
+
+#include "console/model/capacity.h"
+#include "console/model/clocks.h"
+#include "console/model/format.h"
+#include "console/model/majority.h"
+#include "console/model/recovery_text.h"
+#include "console/model/replica_json.h"
+
+/* While the primary is running, its documents can still be saved. */
+static bool guard_check_json(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    const struct model_node *node = model->nodes[primary];
+    int keeper = replica_json_find_only_copy(model, primary, replica);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error, "%s. Run slotctl failover %s instead",
+            replica_json_describe_only_copy(model, keeper).text,
+            finding_node_name(model, keeper).text);
+    if (!model_node_lacks_json(model->nodes[replica], node) || model_node_is_lost(node))
+        return true;
+    return error_set(error, "the JSON documents of %s %s be lost: %s; %s%s",
+        finding_node_name(model, primary).text, node->figures.json_used ? "would" : "may",
+        replica_json_describe(model, replica, primary).text,
+        replica_json_advise(model, replica, primary).text,
+        node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
+}
+
+bool guard_check_hand_over(const struct model *model, int replica, int primary, struct error *error)
+{
+    const struct model_node *node = model->nodes[replica];
+    struct finding_text name = finding_node_name(model, replica);
+    struct format keys;
+    int keeper = recovery_find_last_copy(model, primary);
+    if (model->nodes[primary]->slot_count == 0)
+        return error_set(error, "%s has no slots, so no replica can be elected in its place",
+            finding_node_name(model, primary).text);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error,
+            "%s, and they aren't connected: slotctl check shows how to keep the keys",
+            recovery_describe_last_copy(model, keeper).text);
+    if (node->figures_at != 0 && !node->figures.link_up &&
+        !capacity_lacks_database(node, model->nodes[primary]))
+        return error_set(error,
+            "%s is not connected to its primary %s, so the primary can't hand over: %s", name.text,
+            finding_node_name(model, primary).text,
+            recovery_risks_sync(model, replica)
+                ? "see slotctl check now, because reconnecting may delete the replica's keys"
+                : "wait until it reconnects; slotctl check may show the cause");
+    if (!guard_check_followers(model, primary, error) ||
+        !guard_check_json(model, replica, primary, error) ||
+        !clocks_check_successor(model, replica, primary, error) ||
+        !guard_check_inherits_moves(model, replica, primary, error) ||
+        !guard_check_strays(model, replica, primary, error))
+        return false;
+    if (capacity_loses_keys(node, model->nodes[primary]))
+        return capacity_fail(model, replica, primary, error);
+    if (model_node_has_disk_error(node) && !model_node_has_disk_error(model->nodes[primary]))
+        return error_set(error,
+            "%s can't save its data, so as a primary it could refuse writes, or lose its keys in a "
+            "restart. Fix that first; slotctl check shows how",
+            name.text);
+    if (model_misplaced_keys(model, node) > 0)
+        return error_set(error, "%s: slotctl check shows what to do",
+            recovery_describe_surplus(model, replica).text);
+    int64_t missing = model_missing_keys(model, node);
+    return missing == 0 || replica_json_explains_missing_keys(model, replica) ||
+           error_set(error,
+               "%s would be lost: %s is missing them, although it has received all writes. "
+               "slotctl check shows how to copy them",
+               format_keys(&keys, missing), name.text);
+}
+
+/* A missing database can't be copied from a primary that is lost, and then counts as an outdated
+ * copy. Evictions can be accepted, so that a shard never has to stay without a primary. */
+static bool guard_check_capacity(const struct model *model, const struct guard_request *request,
+    const struct recovery *recovery, struct error *error)
+{
+    const struct model_node *primary = model->nodes[request->peer];
+    if (capacity_lacks_database(model->nodes[request->node], primary) &&
+        !model_node_is_lost(primary) && !recovery_is_last_copy(model, request->node))
+        return capacity_fail(model, request->node, request->peer, error);
+    return !recovery->drops_keys || request->accepts_loss ||
+           error_set(error, "%s. Or accept the loss: slotctl failover %s --%s --accept-loss",
+               capacity_advise_on_promotion(model, request->node).text,
+               finding_node_name(model, request->node).text,
+               recovery->has_votes && model_node_is_lost(primary) ? "force" : "takeover");
+}
+
+bool guard_can_move_strays(const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    return model_node_is_serving(node) && node->contact == MODEL_ANSWERED && node->says_ok &&
+           node->health <= MODEL_HIDDEN && recovery_find_last_copy(model, primary) == MODEL_NOBODY;
+}
+
+bool guard_check_other_members(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    bool is_keeper = recovery_risks_sync(model, replica);
+    if (model_node_is_lost(model->nodes[primary]))
+        return true;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != replica && guard_primary_of(model, i) == primary &&
+            recovery_risks_sync(model, i) && (!is_keeper || recovery_has_unknown_data(model, i)))
+            return error_set(error,
+                "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
+                "check advises, and then add --accept-loss",
+                finding_node_name(model, i).text, finding_node_name(model, replica).text);
+    return is_keeper || guard_check_save(model, primary, error); /* a last copy must not wait */
+}
+
+/* Without its primary, a replica takes over with what it has. */
+bool guard_check_take_over(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    int primary = request->peer;
+    struct recovery recovery = recovery_find(model, primary, request->node),
+                    best = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
+    if (request->peer_lost && model->nodes[primary]->contact == MODEL_ANSWERED &&
+        !recovery_is_last_copy(model, request->node))
+        return error_set(error,
+            "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
+            "is still needed",
+            finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
+    if (request->peer_empty && recovery.undoes_writes)
+        return error_set(error,
+            "%s has received keys since the plan was made, and this would delete them. Run slotctl "
+            "check now: it shows how to keep the keys of both nodes",
+            finding_node_name(model, primary).text);
+    if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
+        return error_set(error,
+            "%s still follows %s, which has been replaced, so a takeover would lose all writes "
+            "since then. See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
+            "--accept-loss",
+            finding_node_name(model, request->node).text, finding_node_name(model, primary).text,
+            finding_node_name(model, request->node).text);
+    if (!guard_check_json(model, request->node, primary, error))
+        return false;
+    if (guard_can_move_strays(model, primary) &&
+        !guard_check_strays(model, request->node, primary, error))
+        return false;
+    /* A full copy of a primary that has lost its keys is worth less than any older one. */
+    if (best.replica != MODEL_NOBODY &&
+        (!recovery_is_last_copy(model, request->node) ||
+            recovery_is_last_copy(model, best.replica)) &&
+        recovery_has_more(model, primary, best.replica, request->node))
+        return error_set(error, "%s: choose %s. %s", loss.text,
+            finding_node_name(model, best.replica).text,
+            recovery_describe_copy(model, primary, &best).text);
+    if (recovery.copy < request->copy && recovery.copy == RECOVERY_NO_COPY &&
+        model->nodes[primary]->slot_count == 0)
+        return error_set(error,
+            "%s, and %s has no slots, so there is nothing to take over. If it is gone for good, "
+            "run slotctl remove %s",
+            recovery_describe_copy(model, primary, &recovery).text,
+            finding_node_name(model, primary).text, finding_node_name(model, primary).text);
+    if (recovery.copy < request->copy && recovery.copy == RECOVERY_NO_COPY &&
+        !model_node_is_lost(model->nodes[primary]))
+        return error_set(error, "%s, so a takeover would lose the keys of %s, which is running",
+            recovery_describe_copy(model, primary, &recovery).text,
+            finding_node_name(model, primary).text);
+    /* A copy counts as outdated after a while, but it lacks nothing that an empty primary has. */
+    bool is_only_copy =
+        recovery_is_last_copy(model, request->node) && model->nodes[primary]->figures.keys == 0;
+    if (recovery.copy < request->copy && (!is_only_copy || recovery.copy == RECOVERY_NO_COPY))
+        return recovery.copy == RECOVERY_NO_COPY
+                   ? error_set(error,
+                         "%s. slotctl fix slots-not-served shows how to accept the loss of these "
+                         "slots",
+                         loss.text)
+                   : error_set(error, "%s, which is more than the plan showed", loss.text);
+    /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
+    if (recovery.lost_has_more && !request->accepts_loss &&
+        model_node_is_lost(model->nodes[primary]))
+        return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
+            loss.text, finding_node_name(model, request->node).text,
+            recovery.can_be_elected ? "force" : "takeover");
+    if (!request->accepts_loss && !guard_check_other_members(model, request->node, primary, error))
+        return false;
+    struct error first;
+    if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
+        return error_set(error,
+            "%s. Or accept the loss: slotctl failover %s --takeover --accept-loss", first.text,
+            finding_node_name(model, request->node).text);
+    if (recovery.strays > request->strays)
+        return error_set(error, "%s. Then run slotctl failover %s --%s --accept-loss",
+            recovery_describe_strays(model, &recovery).text,
+            finding_node_name(model, request->node).text,
+            recovery.can_be_elected && model_node_is_lost(model->nodes[primary]) ? "force"
+                                                                                 : "takeover");
+    return guard_check_capacity(model, request, &recovery, error);
+}
