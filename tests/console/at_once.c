@@ -219,6 +219,23 @@ static pid_t start_slow_move(struct cluster *cluster, const char *output)
     return pid;
 }
 
+/* Redis answers BUSY to all commands while a script runs. */
+Test(console_at_once, a_move_outlasts_a_script_on_either_end, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(03, 2, 0, "busy-reply-threshold 10\n");
+    const char *output = scratch_path("reshard.out");
+    const char *script =
+        "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 "
+        "end local start = now() while now() < start + 0.7 do end";
+    int status;
+    pid_t pid = start_slow_move(cluster, output);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "(nil)", "EVAL %s 0", script);
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+    node_expect(cluster->nodes[1], scratch_printf("%d", SLOTCTL_BALLAST), "DBSIZE");
+}
+
 /* The other move has begun while this one had no connection, and so no name. */
 Test(console_at_once, a_move_checks_for_others_again_after_a_reconnection, CASE_TEST)
 {

@@ -785,29 +785,3 @@ Test(console_recovery, a_primary_at_maxclients_can_hand_over, CASE_TEST)
     cr_expect_eq(slotctl("-p %d --yes failover %d", node_port(replica), node_port(replica)), 0,
         "%s", slotctl_output);
 }
-
-/* The nodes save nothing by themselves. */
-Test(console_recovery, up_and_down_lose_no_keys, CASE_TEST)
-{
-    int port = port_reserve_row(6);
-    const char *up = scratch_printf("up --dir nodes --port %d --server redis-server --yes", port);
-    cr_assert_eq(slotctl("%s", up), 0, "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d config set save '' --rewrite --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d config set appendonly no --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf has yes"),
-        "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
-    cr_expect_eq(slotctl("%s", up), 0, "%s", slotctl_output);
-    slotctl("-p %d exec GET b", port);
-    cr_expect(slotctl_printed("value"), "%s", slotctl_output);
-    slotctl("-p %d wait synced", port);
-    shell_run(20000, NULL, "redis-cli -p %d SHUTDOWN NOSAVE", port);
-    cr_expect(
-        slotctl("%s", up) == 1 && slotctl_printed("could lose its keys"), "%s", slotctl_output);
-    cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
-    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
-}

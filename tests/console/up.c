@@ -1,0 +1,141 @@
+/* slotctl up and down: nodes on this machine. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+TestSuite(console_up, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
+
+/* The nodes become children of this process, which doesn't reap them: when they end they stay as
+ * zombies, as in many containers. */
+Test(console_up, up_and_down)
+{
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    int port = port_reserve_row(6);
+    const char *dir = scratch_path("demo");
+    const char *up =
+        scratch_printf("up --dir %s --port %d --server '%s'", dir, port, server_path());
+    cr_expect_eq(slotctl("%s --dry-run", up), 0, "%s", slotctl_output);
+    cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "test -e %s", dir), 1, "nothing was made");
+    cr_assert_eq(slotctl("%s", up), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec SET a 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d status", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("  1 key  "), "%s", slotctl_output);
+    /* The nodes hold no connections of slotctl open. */
+    wait_until(5000, shell_run(SLOTCTL_LIMIT_MS, NULL,
+                         "redis-cli -p %d INFO clients | grep -w connected_clients:1", port) == 0);
+    cr_expect_eq(slotctl("%s", up), 0, "the second time it runs already: %s", slotctl_output);
+    cr_expect(slotctl_printed("is already running"), "%s", slotctl_output);
+
+    const char *other = scratch_path("other");
+    cr_expect_eq(
+        slotctl("up --dir %s --port %d --server '%s' --yes", other, port, server_path()), 1);
+    cr_expect(slotctl_printed(scratch_printf("port %d is in use", port)), "%s", slotctl_output);
+
+    cr_expect_eq(slotctl("down --dir %s", dir), 4, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir %s --yes", dir), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("stopped"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec PING", port), 3, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir %s --yes", dir), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("wasn't running"), "%s", slotctl_output);
+
+    const char *moved = scratch_path("moved");
+    cr_assert_eq(rename(dir, moved), 0);
+    cr_expect_eq(slotctl("up --dir %s --yes", moved), 0, "the cluster comes back with its data: %s",
+        slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("(%s)", server_path())), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec GET a", port), 0, "%s", slotctl_output);
+    cr_expect_str_eq(slotctl_output, "1\n");
+    cr_expect_eq(slotctl("down --dir %s --yes", moved), 0, "%s", slotctl_output);
+}
+
+/* The cluster has no keys, so it could be taken for one that was never finished. */
+Test(console_up, up_brings_a_failed_primary_back)
+{
+    int port = port_reserve_row(6);
+    const char *dir = scratch_path("up");
+    const char *up =
+        scratch_printf("up --dir %s --port %d --server '%s'", dir, port, server_path());
+    cr_assert_eq(slotctl("%s", up), 0, "%s", slotctl_output);
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "kill -9 $(cat %s/%d/node.pid)", dir, port), 0);
+    wait_until(30000,
+        shell_run(SLOTCTL_LIMIT_MS, NULL, "redis-cli -p %d ROLE | grep -w master", port + 3) == 0);
+    cr_expect_eq(slotctl("%s", up), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("forgets the cluster"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir %s --yes", dir), 0, "%s", slotctl_output);
+}
+
+/* One node can't start. The others are there for the next attempt. */
+Test(console_up, up_says_what_a_failure_leaves_running)
+{
+    int port = port_reserve_row(6);
+    const char *server = scratch_path("server");
+    const char *dir = scratch_path("up");
+    const char *down = scratch_printf("down --dir %s", dir);
+    file_write_text(server, "#!/bin/sh\necho no data\n");
+    cr_assert_eq(chmod(server, 0700), 0);
+    const char *alone = scratch_path("alone");
+    cr_expect_eq(slotctl("up --dir %s --port %d --server %s", alone, port, server), 1);
+    cr_expect(slotctl_printed("has exited; its log ends with: no data"), "%s", slotctl_output);
+    file_write_text(server, scratch_printf("#!/bin/sh\ncase $PWD in *%d) echo no room; exit 1;; "
+                                           "esac\nexec '%s' \"$@\"\n",
+                                port + 1, server_path()));
+    const char *up = scratch_printf("up --dir %s --port %d --replicas 0", dir, port);
+    json_t *failed = slotctl_json(1, "%s --server '%s' --nodes 3", up, server);
+    const char *error = slotctl_json_text(failed, "error");
+    cr_expect_not_null(strstr(error, "no room"), "%s", error);
+    cr_expect_not_null(strstr(error, "1 node was started"), "%s", error);
+    cr_expect_not_null(strstr(error, down), "%s", error);
+    json_decref(failed);
+    cr_assert_eq(slotctl("%s --server '%s' --nodes 3", up, server_path()), 0, "%s", slotctl_output);
+
+    cr_expect_eq(slotctl("-p %d exec SET a 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --server '%s' --nodes 4", up, server_path()), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("add 127.0.0.1:%d", port + 3)), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --yes", down), 0, "%s", slotctl_output);
+}
+
+/* The nodes save nothing by themselves. */
+Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
+{
+    int port = port_reserve_row(6);
+    const char *up = scratch_printf("up --dir nodes --port %d --server redis-server --yes", port);
+    cr_assert_eq(slotctl("%s", up), 0, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d config set save '' --rewrite --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d config set appendonly no --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf has yes"),
+        "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", up), 0, "%s", slotctl_output);
+    slotctl("-p %d exec GET b", port);
+    cr_expect(slotctl_printed("value"), "%s", slotctl_output);
+    slotctl("-p %d wait synced", port);
+    shell_run(20000, NULL, "redis-cli -p %d SHUTDOWN NOSAVE", port);
+    cr_expect(
+        slotctl("%s", up) == 1 && slotctl_printed("could lose its keys"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, up_names_a_member_if_its_first_node_is_not_in_the_cluster, CASE_TEST)
+{
+    int port = port_reserve_row(4);
+    const char *up = scratch_printf("up --dir nodes --replicas 0 --server '%s'", server_path());
+    cr_assert_eq(slotctl("%s --port %d --nodes 3", up, port + 1), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec SET a 1", port + 1), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --port %d --nodes 4", up, port), 1, "%s", slotctl_output);
+    const char *advice = strstr(slotctl_output, "to add them: slotctl ");
+    cr_assert_not_null(advice, "%s", slotctl_output);
+    advice += strlen("to add them: slotctl ");
+    cr_expect_eq(
+        slotctl("%.*s --yes", (int)strcspn(advice, "\n"), advice), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
