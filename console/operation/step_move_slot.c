@@ -276,10 +276,12 @@ static void step_slot_batch_done(struct moving_slot *slot, bool moved)
         step_slot_fetch_keys(slot);
 }
 
-/* No answer in time, a target that can't be reached, or a cluster that is down. */
+/* No answer in time, a target that can't be reached or is running a script, or a cluster that is
+ * down. */
 static bool step_slot_is_temporary(const redisReply *reply)
 {
-    return reply == NULL || reply_error_is(reply, "IOERR") || step_move_is_cluster_down(reply->str);
+    return reply == NULL || reply_error_is(reply, "IOERR") ||
+           step_move_is_cluster_down(reply->str) || strstr(reply->str, "error: BUSY ") != NULL;
 }
 
 /* Whether the target has refused keys for good, and not because it has them. */
