@@ -32,9 +32,11 @@ struct cli_room_node {
     int64_t asked;   /* client_now(); 0: not yet */
 };
 
+/* Without INFO, only the node's directives can show that it has no limit. */
 static bool cli_room_is_limited(const struct model_node *node)
 {
-    return node->figures.memory_max > 0 &&
+    return (node->figures_at != 0 ? node->figures.memory_max > 0
+                                  : setting_number(&node->settings, SETTING_MAXMEMORY, 1) > 0) &&
            strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0;
 }
 
@@ -48,6 +50,12 @@ static bool cli_room_would_evict(
     const struct model *model = room->cli->model;
     struct capacity_arrival arrival = { bytes, room->expiring, .is_upper_bound = !exact };
     why->text[0] = '\0';
+    if (bytes > 0 && model->nodes[index]->contact == MODEL_ANSWERED &&
+        model->nodes[index]->figures_at == 0 && cli_room_is_limited(model->nodes[index])) {
+        error_set(why, "%s refuses INFO, so it may evict keys without slotctl noticing",
+            finding_node_name(model, index).text);
+        return true;
+    }
     return capacity_check_arrival(model->nodes[index], finding_node_name(model, index).text,
                arrival, why) == CAPACITY_EVICTS;
 }
@@ -80,7 +88,7 @@ int cli_room_announce(struct cli_room *room, double certain)
 {
     struct cli *cli = room->cli;
     struct error why, refusal = { "" };
-    bool evicts = false;
+    bool evicts = false, is_unknown = false;
     int code = cli_room_check_clocks(room);
     if (code != CLI_DONE)
         return code;
@@ -92,16 +100,18 @@ int cli_room_announce(struct cli_room *room, double certain)
         if (why.text[0] != '\0')
             cli_announce(cli, "%s", why.text);
         struct error least;
-        if (cli_room_would_evict(room, i, (int64_t)((double)bytes * certain), true, &least))
+        if (cli_room_would_evict(room, i, (int64_t)((double)bytes * certain), true, &least)) {
             refusal = why;
+            is_unknown = cli->model->nodes[i]->figures_at == 0;
+        }
     }
     room->accepted |= evicts && !cli->options.yes; /* nothing is written without a confirmation */
     if (refusal.text[0] == '\0' || room->accepted || cli->options.dry_run)
         return CLI_DONE;
     return cli_fail(cli, CLI_PROBLEM,
-        "nothing was written: %s. Raise its maxmemory, add --accept-loss, or omit --yes and "
+        "nothing was written: %s. %s, add --accept-loss, or omit --yes and "
         "confirm the plan at the prompt",
-        refusal.text);
+        refusal.text, is_unknown ? "Allow this user to run INFO" : "Raise its maxmemory");
 }
 
 /* --- while keys are written --- */

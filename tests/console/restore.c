@@ -504,6 +504,13 @@ static void restore_and_import_evict_no_keys_unasked(void)
         cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
         node_expect(node, "50", "DBSIZE");
     }
+    node_expect(node, "OK", "ACL SETUSER blind on >secret +@all -info ~*");
+    for (int i = 0; i < 2; i++) {
+        cr_expect(slotctl("-p %d --user blind -a secret --yes %s", port, commands[i]) == 1 &&
+                      slotctl_printed("refuses INFO"),
+            "%s", slotctl_output);
+        node_expect(node, "50", "DBSIZE");
+    }
     cr_expect_eq(slotctl("-p %d --yes %s --match '*'", port, commands[1]), 1);
     cr_expect(slotctl_printed("stopped, because") && slotctl_printed("{a}new") &&
                   slotctl_printed("is estimated to need up to"),
