@@ -93,6 +93,7 @@ struct plan_step {
     uint64_t count;
     struct slot_set *slots;        /* owned; NULL where the kind has none */
     int64_t keys, bytes;           /* of the slots; -1: not known */
+    bool is_average;               /* both are estimated from all keys of the source */
     bool resumed;                  /* the move began in an earlier run */
     bool left_behind;              /* only keys move: node owns the slots already */
     char directive[32], value[64]; /* of PLAN_SET */

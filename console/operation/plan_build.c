@@ -234,7 +234,7 @@ static void plan_build_set_figures(struct plan *plan, const struct model *model,
 {
     struct plan_step *step = &plan->steps[index];
     double keys = 0, bytes = 0;
-    bool bytes_known = true;
+    bool bytes_known = true, is_average = false;
     for (size_t i = 0; i <= index; i++) {
         const struct plan_step *earlier = &plan->steps[i];
         if (earlier->kind != PLAN_MOVE || (i < index && earlier->node != step->peer))
@@ -250,8 +250,10 @@ static void plan_build_set_figures(struct plan *plan, const struct model *model,
             keys += slot_keys;
             bytes += slot_bytes;
             bytes_known &= slot_bytes >= 0;
+            is_average |= model->slot_keys[s] == MODEL_KEYS_UNKNOWN;
         }
     }
+    step->is_average = is_average;
     step->keys = (int64_t)(keys + 0.5);
     step->bytes = bytes_known ? (int64_t)(bytes + 0.5) : -1;
 }
@@ -343,10 +345,15 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
         if (move.step->node != target || move.from == MODEL_NOBODY ||
             (only != NULL && move.step != only))
             continue;
-        arrival.bytes += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
+        const struct model_figures *from = &model->nodes[move.from]->figures;
+        bool may_have_all = move.step->is_average && from->keys > 0 && from->dataset > 0;
+        arrival.bytes += may_have_all ? from->dataset : plan_build_step_bytes(move.step, from);
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
-        arrival.expiring |= model->nodes[move.from]->figures.expires > 0;
+        arrival.expiring |= from->expires > 0;
+        arrival.is_upper_bound |= may_have_all;
     }
+    if (arrival.is_upper_bound)
+        arrival.keys = 0;
     if (index == MODEL_NOBODY)
         return CAPACITY_HAS_ROOM;
     return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
@@ -522,10 +529,12 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
 
 void plan_update_figures(struct plan *plan, const struct model *model)
 {
-    struct slot_set moved;
+    bool is_average = false;
     plan_build_update_figures(plan, model);
-    plan_moved_slots(plan, &moved);
-    if (plan_key_count(plan) > 0 && model_key_count_sum(model, &moved) < 0)
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        is_average |= move.step->is_average && move.from != MODEL_NOBODY &&
+                      model->nodes[move.from]->figures.keys > 0;
+    if (is_average)
         plan_note(plan,
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
 }

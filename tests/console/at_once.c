@@ -208,6 +208,23 @@ static void two_moves_make_their_target_evict_nothing(void)
 
 TEST_BOTH(console_at_once, two_moves_make_their_target_evict_nothing, CASE_TEST)
 
+Test(console_at_once, a_slot_that_cannot_be_counted_may_make_its_target_evict_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *value = scratch_printf("%0100000d", 0);
+    for (int i = 0; i < 50; i++)
+        node_expect(source, "OK", "SET {06S}%d %s", i, value);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 2000000);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|countkeysinslot -cluster|slot-stats");
+    int port = node_port(target);
+    cr_expect(slotctl("-p %d reshard --to %d --range 0 --yes", port, port) == 1 &&
+                  slotctl_printed("are averages") && slotctl_printed("it may evict keys"),
+        "%s", slotctl_output);
+    node_expect(source, "50", "DBSIZE");
+}
+
 /* Moves slot 0 from the first node to the second. Returns when its first keys have arrived. */
 static pid_t start_slow_move(struct cluster *cluster, const char *output)
 {
