@@ -94,7 +94,7 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
     if (guard_has_surplus(model, node))
         return guard_fail_surplus(model, node, error);
-    if (!lost && recovery_risks_sync(model, node))
+    if (!lost && (recovery_risks_sync(model, node) || recovery_has_unknown_data(model, node)))
         return guard_fail_sync(model, node, error);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
@@ -141,6 +141,12 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
     struct format keys;
+    if (node->seems_alive || node->health == MODEL_HIDDEN)
+        return error_set(error,
+            "%s doesn't answer slotctl, but other nodes are still connected to it, and it may have "
+            "the only copy of some keys. Make it reachable; if nobody needs its keys, stop it "
+            "first",
+            name.text);
     if (model_node_is_lost(node))
         return guard_check_former_primary(model, index, error);
     if (node->view.line_count == 1)

@@ -176,19 +176,20 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
 
 /* How many other nodes know a node, and how many of them report it as pfail and as fail. */
 struct opinions {
-    unsigned knowing, pfail, fail;
+    unsigned knowing, connected, pfail, fail;
 };
 
 static struct opinions merge_count_opinions(
     const struct model *model, int index, int64_t now, int64_t fresh_ms)
 {
-    struct opinions opinions = { 0, 0, 0 };
+    struct opinions opinions = { 0 };
     for (size_t i = 0; i < model->node_count; i++) {
         if ((int)i == index || !model_node_is_usable(model->nodes[i], now, fresh_ms))
             continue;
         const struct model_view_line *line = model_find_line(model, (int)i, index);
         if (line != NULL) {
             opinions.knowing++;
+            opinions.connected += line->node->connected;
             opinions.pfail += (line->node->flags & NODE_PFAIL) != 0;
             opinions.fail += (line->node->flags & NODE_FAIL) != 0;
         }
@@ -343,6 +344,7 @@ static enum model_health merge_node_health(
         node->last_pong = 0;
     bool may_run = opinions.pfail == 0 || takeover_is_heard(model, node, wall);
     node->unnoticed = silent && opinions.knowing > 0 && opinions.fail == 0 && may_run;
+    node->seems_alive = node->unnoticed && 2 * opinions.connected > opinions.knowing;
     if (opinions.fail + opinions.pfail > 0 && merge_only_replicates(model, node)) {
         node->misplaced = true;
         return MODEL_HIDDEN;

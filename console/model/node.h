@@ -227,6 +227,9 @@ struct model_node {
     /* It doesn't answer us, and no other node reports it as fail. Either none reports it as pfail,
      * or one still gets its pongs: they may still reach it, or may not have noticed yet. */
     bool unnoticed;
+    /* The same, and most nodes have a bus connection to it, which a dead process would have closed.
+     * Unlike MODEL_HIDDEN, this is known after a single poll. */
+    bool seems_alive;
     /* It is hidden, and no other node can connect to it either, or it doesn't listen on the client
      * port that it announces: that address is wrong. */
     bool misplaced;

@@ -428,7 +428,7 @@ bool recovery_has_unknown_data(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || !recovery_is_unreadable(node))
+    if (primary == MODEL_NOBODY || !(recovery_is_unreadable(node) || node->seems_alive))
         return false;
     bool is_online = node->told_lag >= 0 && node->told_lag_at != 0 &&
                      node->told_lag_at == model->nodes[primary]->figures_at;

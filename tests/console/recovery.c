@@ -777,6 +777,28 @@ Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TE
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 }
 
+/* One is a replica with the last copy, the other a primary without slots. */
+Test(console_recovery, nodes_that_only_slotctl_cannot_reach_are_not_removed, CASE_TEST)
+{
+    cluster =
+        cluster_start_mixed(0xf, 2, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *idle = cluster_add_node(cluster, NULL);
+    struct node *hidden[] = { cluster->nodes[2], idle };
+    cluster_meet_node(cluster, idle);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(hidden[0], primary));
+    node_expect(hidden[0], "OK", "CONFIG SET masterauth wrong");
+    node_kill(primary);
+    node_launch(primary);
+    int closed = port_reserve();
+    for (int i = 0; i < 2; i++)
+        cr_expect(
+            slotctl("-p %d --map %s=127.0.0.1:%d --yes remove %s", node_port(cluster->nodes[1]),
+                node_address(hidden[i]), closed, node_id(hidden[i])) == 1 &&
+                slotctl_printed("may have the only copy"),
+            "%s", slotctl_output);
+}
+
 Test(console_recovery, a_primary_at_maxclients_can_hand_over, CASE_TEST)
 {
     cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
