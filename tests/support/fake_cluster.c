@@ -66,6 +66,17 @@ void fake_cluster_silence(struct model *model, int port)
     fake_cluster_update(model);
 }
 
+void fake_cluster_kill(struct model *model, int port)
+{
+    int index = fake_cluster_find(model, port);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *line = i != index ? model_find_line(model, i, index) : NULL;
+        if (line != NULL)
+            ((struct model_view_node *)(uintptr_t)line->node)->connected = false;
+    }
+    fake_cluster_silence(model, port);
+}
+
 void fake_cluster_report_failed(struct model *model, int port, bool failed)
 {
     const struct model_view_line *line =

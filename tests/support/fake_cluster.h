@@ -22,6 +22,8 @@ void fake_cluster_update(struct model *model);
 const struct finding *fake_cluster_finding(const struct model *model, const char *kind);
 /* Makes a node unreachable: its port refuses connections. */
 void fake_cluster_silence(struct model *model, int port);
+/* The same, and the other nodes lose their bus connections to it. */
+void fake_cluster_kill(struct model *model, int port);
 /* What the other nodes report about a node. They share what they say about it. */
 void fake_cluster_report_failed(struct model *model, int port, bool failed);
 /* The node has replied with this to INFO. */

@@ -364,7 +364,7 @@ Test(console_plan, remove_refuses_what_may_be_the_only_copy)
     model_build_free(model);
     model = model_build_new();
     fake_cluster_create(model, slots, "");
-    fake_cluster_silence(model, 7003);
+    fake_cluster_kill(model, 7003);
     expect_plan_refused(plan_remove(model, node_at(7003), false, &plan, &error), &error,
         "only copy of keys in slot 77");
 }

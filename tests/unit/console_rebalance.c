@@ -182,7 +182,7 @@ Test(console_rebalance, a_shard_is_not_emptied_while_an_older_replica_is_down, V
     run_redis_7();
     set_version(7002, "redis 8.6.2");
     forbid_migration(7001, 7005);
-    fake_cluster_silence(model, 7004);
+    fake_cluster_kill(model, 7004);
     expect_plan_refused(rebalance(NULL, "7001=0", NULL), &error, "Bring it back");
     cr_expect(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
     set_version(7004, ""); /* it has never been seen */

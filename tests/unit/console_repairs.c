@@ -817,13 +817,13 @@ Test(console_repairs, a_new_estimate_replaces_the_note_about_evictions)
     cr_assert(plan_rebalance(model, &request, &plan, &error), "%s", error.text);
     model->nodes[fake_cluster_find(model, 7001)]->figures.dataset *= 2;
     plan_update_figures(&plan, model);
-    const char *note = strstr(plan.notes, "will evict");
+    const char *note = strstr(plan.notes, "may evict");
     cr_assert(note != NULL && plan.evicts, "%s", plan.notes);
-    cr_expect_null(strstr(note + 1, "will evict"), "%s", plan.notes);
+    cr_expect_null(strstr(note + 1, "may evict"), "%s", plan.notes);
     plan_note(&plan, "a later note");
     model->nodes[fake_cluster_find(model, 7003)]->figures.memory_max = 0;
     plan_update_figures(&plan, model);
-    cr_expect(strstr(plan.notes, "will evict") == NULL && !plan.evicts, "%s", plan.notes);
+    cr_expect(strstr(plan.notes, "may evict") == NULL && !plan.evicts, "%s", plan.notes);
     cr_expect_not_null(strstr(plan.notes, "a later note\n"), "%s", plan.notes);
     plan_free(&plan);
 }
