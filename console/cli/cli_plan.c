@@ -380,8 +380,11 @@ static void cli_plan_on_signal_between(evutil_socket_t number, short what, void 
     const struct cli *cli = context;
     if (cli->operating)
         return;
-    fprintf(stderr, "\nslotctl: interrupted; to continue: %s resume %u\n",
-        client_command(cli->client, &cli->options.seed).text, operation_file_number(cli->file));
+    struct buffer resume = { 0 };
+    operation_file_write_resume(cli->file, &resume);
+    fprintf(stderr, "\nslotctl: interrupted; to continue: %s %.*s\n",
+        client_command(cli->client, &cli->options.seed).text, (int)resume.len, resume.data);
+    buffer_free(&resume);
     signal((int)number, SIG_DFL);
     raise((int)number);
 }

@@ -260,6 +260,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         json_decref(lines);
         return code;
     }
+    if (back)
+        operation_file_reverse(file);
     struct operation_file *outer = cli->file;
     cli->file = file;
     snprintf(name, sizeof name, "operation %u", entry->number);

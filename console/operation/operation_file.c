@@ -45,6 +45,7 @@ struct operation_file {
     json_t *state;      /* owned */
     int64_t written_at; /* client_now() */
     bool undone;        /* see operation_file_undone */
+    bool is_reversed;   /* see operation_file_reverse */
 };
 
 static const char *const operation_file_outcomes[] = {
@@ -428,6 +429,17 @@ enum operation_file_result operation_file_take(
 unsigned operation_file_number(const struct operation_file *file)
 {
     return file->number;
+}
+
+void operation_file_reverse(struct operation_file *file)
+{
+    if (file != NULL)
+        file->is_reversed = true;
+}
+
+void operation_file_write_resume(const struct operation_file *file, struct buffer *out)
+{
+    buffer_printf(out, "resume %u%s", file->number, file->is_reversed ? " --back" : "");
 }
 
 void operation_file_progress(struct operation_file *file, const struct operation_progress *progress)

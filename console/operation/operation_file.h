@@ -37,6 +37,10 @@ enum operation_file_result operation_file_take(
     unsigned number, struct operation_file **file, struct error *error);
 /* The number by which the user names the operation. */
 unsigned operation_file_number(const struct operation_file *file);
+/* Notes that this process is undoing the operation. NULL is fine. */
+void operation_file_reverse(struct operation_file *file);
+/* Writes the arguments of slotctl that continue in the same direction. */
+void operation_file_write_resume(const struct operation_file *file, struct buffer *out);
 /* Writes the operation's progress, at most once per second. NULL is fine. */
 void operation_file_progress(
     struct operation_file *file, const struct operation_progress *progress);

@@ -241,7 +241,7 @@ void step_write_resume(struct operation *operation, int node)
     size_t start = command.len;
     /* fix finds out what is left of a repair. */
     if (file != NULL && (operation->plan.kind != PLAN_REPAIR || operation->plan.is_precaution))
-        buffer_printf(&command, "resume %u", operation_file_number(file));
+        operation_file_write_resume(file, &command);
     else
         plan_write_command(&operation->plan, &command);
     if (command.len >= sizeof operation->report.resume) {

@@ -185,6 +185,23 @@ static void a_reshard_that_was_undone_by_hand_is_forgotten(void)
 
 TEST_BOTH(console_interrupted, a_reshard_that_was_undone_by_hand_is_forgotten)
 
+Test(console_interrupted, an_undo_that_fails_is_continued_with_back, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    pid = slotctl_start(
+        scratch_path("reshard.out"), scratch_printf("-p %d reshard --to %d --range 0 --yes %s",
+                                         port, node_port(target), slotctl_add_ballast(cluster, 0)));
+    wait_until(60000, node_integer(target, "DBSIZE") > 0);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_expect(source, "OK", "ACL SETUSER default -migrate");
+    cr_expect(
+        slotctl("-p %d resume 1 --back --yes", port) == 1 && slotctl_printed("resume 1 --back\n"),
+        "%s", slotctl_output);
+}
+
 Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
