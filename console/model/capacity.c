@@ -23,6 +23,13 @@ enum capacity_room capacity_find_room(const struct model_node *node, int64_t byt
     return capacity_evicts(node, expiring) ? CAPACITY_EVICTS : CAPACITY_REJECTS;
 }
 
+/* Measured with Redis 8.0 and 8.6. Other servers need about 100 bytes. */
+int64_t capacity_slot_overhead(const struct model_node *node)
+{
+    const char *version = node->figures.version;
+    return strncmp(version, "redis ", 6) == 0 && strverscmp(version, "redis 8") >= 0 ? 2500 : 0;
+}
+
 /* How many keys of average size the node would evict, or 0 if that can't be estimated. */
 static int64_t capacity_count_evicted(
     const struct model_node *node, struct capacity_arrival arrival)

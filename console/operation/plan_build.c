@@ -341,6 +341,9 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
 {
     int index = model_find_id(model, &plan->nodes[target].id);
     struct capacity_arrival arrival = { 0 };
+    if (index == MODEL_NOBODY)
+        return CAPACITY_HAS_ROOM;
+    int64_t overhead = capacity_slot_overhead(model->nodes[index]);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         if (move.step->node != target || move.from == MODEL_NOBODY ||
             (only != NULL && move.step != only))
@@ -348,14 +351,15 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
         const struct model_figures *from = &model->nodes[move.from]->figures;
         bool may_have_all = move.step->is_average && from->keys > 0 && from->dataset > 0;
         arrival.bytes += may_have_all ? from->dataset : plan_build_step_bytes(move.step, from);
+        for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
+            if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != 0)
+                arrival.bytes += overhead;
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
         arrival.expiring |= from->expires > 0;
         arrival.is_upper_bound |= may_have_all;
     }
     if (arrival.is_upper_bound)
         arrival.keys = 0;
-    if (index == MODEL_NOBODY)
-        return CAPACITY_HAS_ROOM;
     return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
 }
 

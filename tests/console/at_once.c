@@ -208,6 +208,20 @@ static void two_moves_make_their_target_evict_nothing(void)
 
 TEST_BOTH(console_at_once, two_moves_make_their_target_evict_nothing, CASE_TEST)
 
+Test(console_at_once, the_plan_includes_the_memory_that_redis_8_needs_for_each_slot, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis"), 1);
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *target = cluster->nodes[1];
+    int port = node_port(target);
+    cluster_fill(cluster, "key:", KEYS);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 3000000);
+    cr_expect(slotctl("-p %d -n reshard --to %d --range 0-8000", port, port) == 0 &&
+                  slotctl_printed("it will evict keys"),
+        "%s", slotctl_output);
+}
+
 Test(console_at_once, a_slot_that_cannot_be_counted_may_make_its_target_evict_keys, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
