@@ -143,10 +143,15 @@ struct move_last {
     int64_t decided_at;       /* client_now(); 0: never */
 };
 
-/* The poll of the target's memory, see step_move_room.c. */
+/* The free memory of the target, see step_move_room.c. Times are client_now(). */
 struct move_room {
-    int64_t asked_at; /* client_now() */
-    uint64_t rounds;  /* of the model, when the poll is complete */
+    int64_t asked_at;    /* for the poll before the step */
+    uint64_t rounds;     /* of the model, when that poll is complete */
+    int64_t budget;      /* bytes */
+    int64_t measured_at; /* when the target last reported its memory, or failed to */
+    bool is_asking;
+    bool is_known;  /* it has answered */
+    bool is_unused; /* no keys have been sent since */
     void (*next)(struct operation *operation);
 };
 
@@ -369,6 +374,15 @@ bool step_room_is_limited(const struct operation *operation);
 /* Calls `next` if the keys of the step still fit, perhaps before it returns. Otherwise the step
  * fails. It uses the timer of step_later. */
 void step_room_check(struct operation *operation, void (*next)(struct operation *operation));
+/* The bytes that the target needs for this many keys of the slot. */
+int64_t step_room_estimate(const struct operation *operation, unsigned slot, int64_t keys);
+enum room_answer { ROOM_ENOUGH, ROOM_ASKING, ROOM_LACKING };
+/* Whether the target can take these bytes now. After ROOM_ASKING, `again` is called when it has
+ * answered. ROOM_LACKING sets `why`. */
+enum room_answer step_room_ask(struct operation *operation, int64_t bytes,
+    void (*again)(struct operation *operation), struct error *why);
+/* To be called when these bytes are sent. */
+void step_room_use(struct operation *operation, int64_t bytes);
 
 /* --- step_move_gossip.c --- */
 
@@ -409,6 +423,8 @@ void step_count_free(struct move_count *count);
 
 /* --- step_move_batch.c --- */
 
+/* The average size of the slot's keys in bytes, or else that of the source's keys; 0: unknown. */
+int64_t step_batch_estimate(const struct operation *operation, unsigned slot);
 /* How many keys to list for the next MIGRATE. */
 unsigned step_batch_count_keys(const struct moving_slot *slot);
 /* Removes keys from the end of the slot's MIGRATE if they are too large together. Then calls

@@ -14,15 +14,12 @@ enum {
     SMALL_SOURCE_BYTES = 4 * BATCH_BYTES, /* up to this much data, no key is measured */
 };
 
-/* NULL: the model doesn't have it. */
-/* The average size of the slot's keys in bytes, or else that of the source's keys; 0: unknown. */
-static int64_t step_batch_estimate(const struct moving_slot *slot)
+int64_t step_batch_estimate(const struct operation *operation, unsigned slot)
 {
-    const struct model *model = slot->operation->options.model;
-    if (model->slot_keys[slot->number] > 0 && model->slot_bytes[slot->number] > 0)
-        return model->slot_bytes[slot->number] / model->slot_keys[slot->number];
-    const struct model_node *source =
-        step_node_in_model(slot->operation, slot->operation->move->source);
+    const struct model *model = operation->options.model;
+    if (model->slot_keys[slot] > 0 && model->slot_bytes[slot] > 0)
+        return model->slot_bytes[slot] / model->slot_keys[slot];
+    const struct model_node *source = step_node_in_model(operation, operation->move->source);
     return source != NULL && source->figures.keys > 0 && source->figures.dataset > 0
                ? source->figures.dataset / source->figures.keys
                : 0;
@@ -31,7 +28,8 @@ static int64_t step_batch_estimate(const struct moving_slot *slot)
 unsigned step_batch_count_keys(const struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    int64_t wanted = operation->options.migrate_keys, bytes = step_batch_estimate(slot);
+    int64_t wanted = operation->options.migrate_keys,
+            bytes = step_batch_estimate(operation, slot->number);
     int64_t rate = client_options(operation->client)->move_rate;
     if (bytes > BATCH_BYTES / wanted)
         wanted = bytes < BATCH_BYTES ? BATCH_BYTES / bytes : 1;
@@ -51,7 +49,7 @@ static int64_t step_batch_read_size(const struct moving_slot *slot, const redisR
     if (reply->type == REDIS_REPLY_NIL || reply_error_is(reply, "ASK"))
         return 0;
     return reply_error_is(reply, "NOPERM") || reply_error_is(reply, "ERR")
-               ? step_batch_estimate(slot)
+               ? step_batch_estimate(slot->operation, slot->number)
                : BATCH_BYTES;
 }
 

@@ -428,6 +428,28 @@ static void step_check_roles(struct operation *operation)
         step_check_continue(operation);
 }
 
+/* --- the target may have to evict keys, see step_move_room.c --- */
+
+static void step_check_room(struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    struct error why;
+    int64_t bytes = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        int64_t keys = move->atomic.keys > 0 ? (int64_t)move->count.sent[slot] /* just counted */
+                                             : operation->options.model->slot_keys[slot];
+        if (slot_set_has(&move->atomic.batch, slot) && keys > 0)
+            bytes += step_room_estimate(operation, slot, keys);
+    }
+    enum room_answer room = step_room_ask(operation, bytes, step_check_room, &why);
+    if (room == ROOM_LACKING) {
+        step_atomic_end_batch(operation, ATOMIC_AT_TARGET, bytes_of(why.text));
+    } else if (room == ROOM_ENOUGH) {
+        step_room_use(operation, bytes);
+        step_check_continue(operation);
+    }
+}
+
 /* --- the last batch may leave the source without slots --- */
 
 static void step_check_last(struct operation *operation)
@@ -461,6 +483,7 @@ static const struct {
     { step_check_streams, CHECK_FROM_OTHER },
     { step_check_jobs, CHECK_WITH_VALKEY },
     { step_check_failover, CHECK_REDIS },
+    { step_check_room, 0 },
     { step_check_last, 0 },
     { step_check_roles, 0 },
 };

@@ -394,11 +394,20 @@ void step_move_slot_send(struct operation *operation)
             step_move_slot_give_up(first, step_slot_silence);
             continue;
         }
-        if (move->target_silent || !step_move_replicas_keep_up(move) ||
-            !step_roles_are_known(operation)) {
+        struct error why;
+        int64_t bytes = step_room_estimate(operation, first->number, (int64_t)first->keys);
+        bool waits = move->target_silent || !step_move_replicas_keep_up(move);
+        enum room_answer room =
+            waits ? ROOM_ASKING : step_room_ask(operation, bytes, step_move_slot_send, &why);
+        if (room == ROOM_LACKING) {
+            step_move_slot_give_up(first, why.text);
+            continue;
+        }
+        if (room == ROOM_ASKING || !step_roles_are_known(operation)) {
             first->queue_number = turn;
             return;
         }
+        step_room_use(operation, bytes);
         first->migrating = true;
         operation->migrate_at = client_now();
         move->migrating++;

@@ -208,6 +208,47 @@ static void two_moves_make_their_target_evict_nothing(void)
 
 TEST_BOTH(console_at_once, two_moves_make_their_target_evict_nothing, CASE_TEST)
 
+/* The slot gets ten times as many keys while its move is waiting. */
+static void expect_move_to_stop_before_evictions(const char *method)
+{
+    enum { VALUES = 500 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *value = scratch_printf("%010000d", 0), *output = scratch_path("reshard.out");
+    int port = node_port(target), status;
+    for (int i = 0; i < VALUES / 10; i++)
+        node_expect(source, "OK", "SET {06S}%d %s", i, value);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 3000000);
+    node_expect(target, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf(
+                    "-p %d --move-method %s reshard --to %d --range 0 --yes", port, method, port));
+    wait_until(LIMIT_MS, slotctl_has_ended(pid) ||
+                             (file_exists(output) && strstr(file_read(output, NULL), "waiting: ")));
+    for (int i = 0; i < VALUES; i++)
+        node_expect(source, "OK", "SET {06S}%d %s", i, value);
+    node_expect(target, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect_not_null(strstr(file_read(output, NULL), "too close to its maxmemory"), "%s",
+        file_read(output, NULL));
+    cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
+    node_expect(target, "OK", "CONFIG SET maxmemory 0");
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(node_integer(target, "DBSIZE"), VALUES);
+}
+
+Test(console_at_once, migrate_stops_before_its_target_evicts_keys, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    expect_move_to_stop_before_evictions("keys");
+}
+
+Test(console_at_once, an_atomic_move_stops_before_its_target_evicts_keys, CASE_TEST)
+{
+    expect_move_to_stop_before_evictions("atomic");
+}
+
 Test(console_at_once, the_plan_includes_the_memory_that_redis_8_needs_for_each_slot, LONG_TEST)
 {
     setenv("SERVER", node_find_peer("redis"), 1);
