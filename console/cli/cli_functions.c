@@ -59,29 +59,29 @@ void cli_functions_free(struct cli_functions *functions)
     *functions = (struct cli_functions){ 0 };
 }
 
-/* Whether a primary has other code under the name of this library. Loading it on the remaining ones
- * would make the result of a function depend on the slot. */
-static bool cli_functions_find_other_version(
+/* Finds a primary with other code under the name of this library, if another primary has none.
+ * Loading it there would make the result of a function depend on the slot. NULL: there is none. */
+static const struct cli_node *cli_functions_find_other_version(
     struct cli *cli, struct cli_nodes *nodes, struct bytes code)
 {
     struct bytes name = cli_functions_name(code);
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("LIBRARYNAME"), name,
         BYTES("WITHCODE") };
+    const struct cli_node *found = NULL;
+    size_t having = 0;
     cli_nodes_ask(cli, nodes, argv, 5);
     for (size_t i = 0; i < nodes->count; i++) {
         const redisReply *reply = nodes->items[i].reply;
         for (size_t j = 0; reply != NULL && j < reply->elements; j++) {
             struct bytes other = cli_functions_code(reply->element[j]);
-            if (!bytes_equal(cli_functions_name(other), name) || bytes_equal(other, code))
+            if (!bytes_equal(cli_functions_name(other), name))
                 continue;
-            cli_announce(cli,
-                "the function library %.*s was not loaded, because %s has a different version; "
-                "--replace overwrites it",
-                BYTES_SHOWN(name, 80), nodes->items[i].name);
-            return true;
+            having++;
+            if (!bytes_equal(other, code))
+                found = &nodes->items[i];
         }
     }
-    return false;
+    return having < nodes->count ? found : NULL;
 }
 
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
@@ -97,8 +97,16 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         const struct cli_node *failed = NULL;
         bool there = false;
         argv[argc] = buffer_bytes(&functions->codes[i]);
-        if (!replace && cli_functions_find_other_version(cli, &nodes, argv[argc])) {
-            known++;
+        const struct cli_node *other =
+            !replace && refusal != NULL ? cli_functions_find_other_version(cli, &nodes, argv[argc])
+                                        : NULL;
+        if (other != NULL) {
+            cli_key_list_add(&refused, cli_functions_name(argv[argc]));
+            error_set(refusal,
+                "function libraries refused: %s\n%s has a different version, and other primaries "
+                "have none: load the version that you want on all of them with FUNCTION LOAD "
+                "REPLACE",
+                refused.names, other->name);
             continue;
         }
         cli_nodes_ask(cli, &nodes, argv, argc + 1);

@@ -19,8 +19,8 @@ void cli_functions_free(struct cli_functions *functions); /* and zeroes it */
 struct bytes cli_functions_name(struct bytes code);
 /* The code in an element of the reply to FUNCTION LIST WITHCODE; empty if it has none. */
 struct bytes cli_functions_code(const struct redisReply *library);
-/* Loads these libraries on all primaries, and prints their number. Unless `replace` is set, a
- * library is skipped on all of them if any has another version of it. On failure, returns false and sets keys->failure.
+/* Loads these libraries on all primaries, and prints their number. Unless `replace` is set,
+ * existing libraries are kept, and one that would differ between the primaries is refused. On failure, returns false and sets keys->failure.
  * Libraries that a node refuses are listed in `refusal`, which is otherwise left as it is; if it is
  * NULL, they are a failure. */
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,

@@ -281,7 +281,7 @@ Test(console_restore, import_leaves_no_two_versions_of_a_library, CASE_TEST)
     node_expect(source, "lib", "FUNCTION LOAD %s", scratch_printf(code, 1));
     node_expect(cluster->nodes[1], "lib", "FUNCTION LOAD %s", scratch_printf(code, 2));
     cr_expect(
-        slotctl("-p %d --yes import %s", cluster_first_port(cluster), node_address(source)) == 0 &&
+        slotctl("-p %d --yes import %s", cluster_first_port(cluster), node_address(source)) == 1 &&
             slotctl_printed("has a different version"),
         "%s", slotctl_output);
     node_expect(cluster->nodes[0], "[]", "FUNCTION LIST");
