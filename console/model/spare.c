@@ -35,6 +35,14 @@ static bool spare_has_login(
                example->settings.values[SETTING_PRIMARY_PASSWORD][0] == '\0');
 }
 
+bool spare_is_denied(const struct model_node *node, const struct model_node *primary)
+{
+    const char *user = node->settings.values[SETTING_PRIMARY_USER];
+    return node->settings.known[SETTING_PRIMARY_USER] &&
+           acl_users_deny_replication(
+               buffer_bytes(&primary->users), user[0] != '\0' ? user : "default");
+}
+
 const char *spare_find_sync_obstacle(
     const struct model_node *node, const struct model_node *primary)
 {
@@ -44,10 +52,7 @@ const char *spare_find_sync_obstacle(
     if (primary->figures.clients_max > 0 &&
         model_node_count_connections(primary) >= primary->figures.clients_max)
         return "the primary has reached maxclients";
-    const char *user = node->settings.values[SETTING_PRIMARY_USER];
-    if (node->settings.known[SETTING_PRIMARY_USER] &&
-        acl_users_deny_replication(
-            buffer_bytes(&primary->users), user[0] != '\0' ? user : "default"))
+    if (spare_is_denied(node, primary))
         return "the primary doesn't allow the replica's ACL user to run PSYNC";
     return setting_has_wrong_password(&node->settings, &primary->settings)
                ? "the replica's masterauth is not the primary's password"

@@ -8,6 +8,8 @@
 /* A warning if the node is a replica that its primary needs in order to accept writes; otherwise
  * empty. Such a replica is never spare. */
 struct finding_text spare_describe_need(const struct model *model, int replica);
+/* Whether the primary is known to deny replication to the node's masteruser. */
+bool spare_is_denied(const struct model_node *node, const struct model_node *primary);
 /* Why a full sync of the node with this primary would probably fail; NULL: no reason is known. */
 const char *spare_find_sync_obstacle(
     const struct model_node *node, const struct model_node *primary);

@@ -5,6 +5,7 @@
 #include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/replica_json.h"
+#include "console/model/spare.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
@@ -186,6 +187,11 @@ static void plan_add_note_risks(
         struct finding_text lack = capacity_describe(model, node, primary);
         if (lack.text[0] != '\0')
             plan_note(plan, "note: %s", lack.text);
+        if (spare_is_denied(model->nodes[node], model->nodes[primary]))
+            plan_note(plan,
+                "warning: %s can't synchronize, because %s doesn't allow its ACL user to run "
+                "PSYNC. Check its masteruser first",
+                plan->nodes[i].name, finding_node_name(model, primary).text);
         plan_note_unsaved(plan, model, node, primary);
         if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
             plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);

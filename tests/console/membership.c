@@ -500,3 +500,16 @@ Test(console_membership, the_result_of_remove_mentions_a_refused_flush, VARIANT_
         strstr(slotctl_json_text(result, "text"), "FLUSHALL failed"), "%s", slotctl_output);
     json_decref(result);
 }
+
+Test(console_membership, add_warns_if_the_primary_denies_psync, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *node = cluster_add_node(cluster, NULL);
+    int port = cluster_first_port(cluster);
+    for (int denies = 0; denies <= 1; denies++) {
+        node_expect(cluster->nodes[0], "OK", "ACL SETUSER default %s", denies ? "-psync" : "-sync");
+        cr_expect(slotctl("-p %d -n add %s --to %d", port, node_address(node), port) == 0 &&
+                      slotctl_printed("to run PSYNC") == denies,
+            "%s", slotctl_output);
+    }
+}
