@@ -15,7 +15,7 @@ static const char at_once[] = "repl-diskless-sync-delay 0\n";
 static const char library[] =
     "#!lua name=mylib\nredis.register_function('answer', function() return 42 end)";
 
-/* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
+/* A primary that accepts no writes holds the restore up half-way. Then slotctl is killed, and so is
  * the primary. */
 static void killed_restore_continues(void)
 {
@@ -29,7 +29,7 @@ static void killed_restore_continues(void)
     slotctl_wait_clean(target);
     cr_assert_eq(slotctl("-p %d backup %s", cluster_first_port(source), scratch_path("b")), 0, "%s",
         slotctl_output);
-    node_pause(primary);
+    node_expect(primary, "OK", "CLIENT PAUSE 600000 WRITE");
     pid_t pid = slotctl_start(scratch_path("restore.out"),
         scratch_printf("-p %d restore %s --yes", port, scratch_path("b")));
     wait_until(30000, node_integer(target->nodes[0], "DBSIZE") > 100);
