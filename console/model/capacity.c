@@ -46,12 +46,21 @@ static int64_t capacity_count_evicted(
 enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,
     struct capacity_arrival arrival, struct error *why)
 {
-    enum capacity_room room = capacity_find_room(node, arrival.bytes, arrival.expiring);
+    enum capacity_room room =
+        capacity_find_room(node, arrival.bytes + arrival.reserve, arrival.expiring);
     if (arrival.bytes == 0 || room == CAPACITY_HAS_ROOM)
         return CAPACITY_HAS_ROOM;
     int64_t left = node->figures.memory_max - finding_counted_memory(node);
-    int64_t evicted = room == CAPACITY_EVICTS ? capacity_count_evicted(node, arrival) : 0;
     struct format size, rest, keys;
+    if (arrival.bytes <= left) {
+        error_set(why,
+            "%s has only %s left below its maxmemory, which may not be enough for the keys and the "
+            "buffers of the move: it may %s",
+            name, format_bytes(&size, left),
+            room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys");
+        return room;
+    }
+    int64_t evicted = room == CAPACITY_EVICTS ? capacity_count_evicted(node, arrival) : 0;
     char estimate[60] = "";
     if (evicted > 0)
         text_print(estimate, sizeof estimate, " (roughly %s)", format_keys(&keys, evicted));

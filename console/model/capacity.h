@@ -18,6 +18,7 @@ struct capacity_arrival {
     bool expiring;       /* some of the keys have an expiry */
     bool is_upper_bound; /* the bytes may be far fewer */
     int64_t keys;        /* 0: not known */
+    int64_t reserve;     /* bytes that the transfer itself needs */
 };
 /* The room for them. Unless there is enough, sets `why` to a sentence about the node `name`. */
 enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,

@@ -334,13 +334,27 @@ static bool plan_build_next_move(
     return true;
 }
 
+/* What the connections of a move and their buffers need on each of its ends. Redis 7.0 needs the
+ * most. */
+enum { PLAN_BUILD_MOVE_BYTES = 640 * 1024 };
+
+/* Whether the plan takes keys from this node, and the move itself may make it evict others. */
+static bool plan_build_is_full_source(const struct plan *plan, const struct model *model, int node)
+{
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        if (move.step->peer == node && move.from != MODEL_NOBODY)
+            return capacity_find_room(model->nodes[move.from], PLAN_BUILD_MOVE_BYTES, false) ==
+                   CAPACITY_EVICTS;
+    return false;
+}
+
 /* What a node of the plan does with the keys that it receives in one step, or in all if `only` is
  * NULL. Sets `why` unless it has room. */
 static enum capacity_room plan_build_find_room(const struct plan *plan, const struct model *model,
     int target, const struct plan_step *only, struct error *why)
 {
     int index = model_find_id(model, &plan->nodes[target].id);
-    struct capacity_arrival arrival = { 0 };
+    struct capacity_arrival arrival = { .reserve = PLAN_BUILD_MOVE_BYTES };
     if (index == MODEL_NOBODY)
         return CAPACITY_HAS_ROOM;
     int64_t overhead = capacity_slot_overhead(model->nodes[index]);
@@ -394,6 +408,11 @@ void plan_note_memory(struct plan *plan, const struct model *model)
         plan->evicts |= room == CAPACITY_EVICTS;
         if (room != CAPACITY_HAS_ROOM)
             plan_note(plan, "%s", why.text);
+        else if (plan_build_is_full_source(plan, model, n))
+            plan_note(plan,
+                "%s is close to its maxmemory, and may evict some keys, because the move needs "
+                "memory there, too",
+                plan->nodes[n].name);
     }
     plan->memory_notes.end = strlen(plan->notes);
 }

@@ -163,6 +163,9 @@ static void step_count_end(struct operation *operation)
         move->failing = count->are_lost = true;
         move->failed_at = move->target;
     }
+    if (!is_unknown && count->evicted[1] > 0)
+        step_log(operation, "%s evicted %s during the move", source,
+            format_keys(&keys, count->evicted[1]));
     step_count_report_evictions(operation);
     step_move_begin(operation);
 }
@@ -223,15 +226,18 @@ static void step_count_on_info(
 }
 
 /* `after`: the move has ended. Then the source matters only if keys are missing, or if it may have
- * lost some in a restart. */
+ * evicted some, or lost some in a restart. */
 static void step_count_ask_info(struct operation *operation, bool after)
 {
     static const struct bytes argv[] = { { "INFO", 4 }, { "server", 6 }, { "stats", 5 },
         { "commandstats", 12 } };
     struct step_move *move = operation->move;
     const int nodes[] = { move->target, move->source };
-    unsigned asked =
-        after && move->count.missing == 0 && !operation->plan.nodes[move->source].lacks_aof ? 1 : 2;
+    const struct model_node *source = step_node_in_model(operation, move->source);
+    bool needs_source = !after || move->count.missing > 0 ||
+                        operation->plan.nodes[move->source].lacks_aof ||
+                        (source != NULL && source->figures.memory_max > 0);
+    unsigned asked = needs_source ? 2 : 1;
     move->count.waiting = after ? asked : 0;
     for (size_t i = 0; i < asked; i++)
         step_ask(operation, nodes[i], STEP_TRIES,

@@ -249,6 +249,25 @@ Test(console_at_once, an_atomic_move_stops_before_its_target_evicts_keys, CASE_T
     expect_move_to_stop_before_evictions("atomic");
 }
 
+Test(console_at_once, the_memory_that_a_move_itself_needs_is_planned_for, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(03, 2, 0, "%s", "");
+    struct node *full = cluster->nodes[0];
+    int port = node_port(full);
+    cluster_fill(cluster, "key:", KEYS);
+    node_expect(full, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(full, "used_memory") + 250000);
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 9000-9099", port, port) == 1 &&
+                  slotctl_printed("the plan was not run"),
+        "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0-99", port,
+                  node_port(cluster->nodes[1])) == 0 &&
+                  slotctl_printed("may evict some keys"),
+        "%s", slotctl_output);
+    cr_expect(node_info_number(full, "evicted_keys") == 0 || slotctl_printed(" evicted "), "%s",
+        slotctl_output);
+}
+
 Test(console_at_once, the_plan_includes_the_memory_that_redis_8_needs_for_each_slot, LONG_TEST)
 {
     setenv("SERVER", node_find_peer("redis"), 1);
