@@ -78,7 +78,7 @@ static void step_move_begin_slot(
     snprintf(slot->text, sizeof slot->text, "%u", number);
     slot_set_remove(&operation->move->left, number);
     operation->move->busy++;
-    step_move_slot_begin(slot);
+    step_database_begin_slot(slot);
 }
 
 static void step_move_update_lowest(struct operation *operation)

@@ -39,6 +39,7 @@ struct moving_slot {
 
     unsigned database;      /* whose keys are moving: one after the other */
     struct buffer keyspace; /* owned: the source's INFO keyspace after database 0 had moved */
+    unsigned untried;       /* databases that the target has yet to select, before the slot opens */
     bool wrong_database;    /* the source didn't take the last SELECT */
 
     struct bytes *argv;     /* owned: the MIGRATE that waits or runs; NULL: none */
@@ -211,6 +212,7 @@ struct step_move {
     bool is_checked;              /* a batch has passed the checks of step_move_checks.c */
     struct slot_set with_streams; /* they were taken out of batches, and move last */
     bool selects;                 /* keys were in databases other than 0, so SELECT is sent */
+    bool may_select;              /* the target has accepted SELECT */
     struct slot_set left;         /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];
     unsigned busy, migrating; /* slots that are moving, and MIGRATEs that run */
@@ -435,6 +437,8 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
 
 /* Selects the database whose keys are moving, for the next command on that connection. */
 void step_move_slot_select(struct moving_slot *slot, int node);
+/* Calls step_move_slot_begin, unless the target refuses a SELECT that MIGRATE would send. */
+void step_database_begin_slot(struct moving_slot *slot);
 /* The source has no more keys of the slot in this database: continues with the next one, or closes
  * the slot. */
 void step_move_next_database(struct moving_slot *slot);

@@ -1,6 +1,7 @@
 /* A cluster can have several databases. GETKEYSINSLOT and MIGRATE see only the one that
  * their connection has selected, and a node that loses a slot deletes the keys of all. So the keys
  * of a slot move from one database after the other, before the slot gets its new owner. */
+#include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/capacity.h"
 #include "console/operation/step_move.h"
@@ -14,6 +15,56 @@ static void step_database_on_selected(
     struct moving_slot *slot = context;
     if (node == operation->move->source)
         slot->wrong_database = !reply_is_ok(reply);
+}
+
+/* Asks the target for the next database in which the source has keys, and at last for 0. */
+static void step_database_try_next(struct moving_slot *slot);
+
+static void step_database_on_tried(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    char text[300];
+    if (error != NULL) {
+        text_print(text, sizeof text, "%.200s%s", error,
+            reply != NULL ? ". MIGRATE needs that command on its target" : "");
+        slot->opened = step_current(operation)->resumed;
+        slot->closed = !slot->opened;
+        step_move_slot_failed(slot, node, "SELECT", text);
+    } else if (slot->untried > 0) {
+        step_database_try_next(slot);
+    } else {
+        operation->move->may_select = true;
+        step_move_slot_begin(slot);
+    }
+}
+
+static void step_database_try_next(struct moving_slot *slot)
+{
+    const struct step_move *move = slot->operation->move;
+    const struct model_node *source = step_node_in_model(slot->operation, move->source);
+    unsigned index = --slot->untried;
+    char number[16];
+    snprintf(number, sizeof number, "%u",
+        index > 0 && source != NULL ? source->figures.databases[index - 1] : 0);
+    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number) };
+    step_ask_on(slot->operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES,
+        step_move_request_ms(slot->operation), step_database_on_tried, slot, argv, 2);
+}
+
+/* MIGRATE sends SELECT and the keys together. If the target refuses only SELECT, it stores the keys
+ * in database 0, while the source reports an error and keeps them. */
+void step_database_begin_slot(struct moving_slot *slot)
+{
+    const struct step_move *move = slot->operation->move;
+    const struct model_node *source = step_node_in_model(slot->operation, move->source);
+    unsigned count = source != NULL ? source->figures.database_count : 0;
+    if (move->may_select) {
+        step_move_slot_begin(slot);
+        return;
+    }
+    slot->untried = 1 + (count < MODEL_DATABASES_MAX ? count : MODEL_DATABASES_MAX);
+    step_database_try_next(slot);
 }
 
 /* It goes out with the next command, and on the same connection. */

@@ -371,6 +371,19 @@ static void reshard_moves_all_databases(void)
 
 TEST_WITH_VALKEY(reshard_moves_all_databases)
 
+Test(console_peers, no_key_is_copied_to_a_target_that_denies_select, CASE_TEST)
+{
+    cluster = cluster_start_mixed(03, 2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {06S} value");
+    node_expect(target, "OK", "ACL SETUSER default -select");
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0", node_port(source),
+                  node_port(target)) == 1 &&
+                  slotctl_printed("no slot is open"),
+        "%s", slotctl_output);
+    node_expect(target, "0", "DBSIZE");
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
