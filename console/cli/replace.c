@@ -259,7 +259,8 @@ static int replace_check(struct replacement *replacement)
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
     if (!guard_permits(cli->model, &request, &error) ||
-        !guard_check_followers(cli->model, request.node, &error))
+        !guard_check_followers(cli->model, request.node, &error) ||
+        !guard_check_comparable(cli->model, request.node, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {
         const struct model *model = replacement->cli->model;

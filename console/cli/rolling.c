@@ -208,6 +208,9 @@ static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes
                 finding_node_name(model, primary).text, program);
         if (to_slotd && restarts && !model_node_is_slotd(node))
             continue;
+        struct error unknown;
+        if (!guard_check_comparable(model, r, &unknown))
+            return cli_fail(cli, CLI_PROBLEM, "%s", unknown.text);
         if (model_has_surplus(model, node) && !replica_json_is_only_copy(model, r))
             return cli_fail(cli, CLI_PROBLEM, "%s; slotctl check shows how to keep them",
                 recovery_describe_surplus(model, r).text);

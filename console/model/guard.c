@@ -68,6 +68,22 @@ static bool guard_fail_sync(const struct model *model, int replica, struct error
         finding_node_name(model, guard_primary_of(model, replica)).text);
 }
 
+static bool guard_is_incomparable(const struct model *model, int replica)
+{
+    return recovery_find_unreadable(model, replica) != MODEL_NOBODY;
+}
+
+bool guard_check_comparable(const struct model *model, int replica, struct error *error)
+{
+    int unreadable = recovery_find_unreadable(model, replica);
+    return unreadable == MODEL_NOBODY ||
+           error_set(error,
+               "slotctl can't read INFO on %s, so it can't tell whether replica %s has the only "
+               "copy of some keys. slotctl check shows the cause; if nobody needs the replica's "
+               "keys, stop it first",
+               finding_node_name(model, unreadable).text, finding_node_name(model, replica).text);
+}
+
 bool guard_check_followers(const struct model *model, int primary, struct error *error)
 {
     int keeper = model_find_replica(model, primary, recovery_risks_sync);
@@ -96,6 +112,8 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
         return guard_fail_surplus(model, node, error);
     if (!lost && (recovery_risks_sync(model, node) || recovery_has_unknown_data(model, node)))
         return guard_fail_sync(model, node, error);
+    if (!lost && !guard_check_comparable(model, node, error))
+        return false;
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -179,7 +197,11 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
  * the takeover that saves the keys of the target's replica would lose those that have arrived. */
 static bool guard_check_last_copy(const struct model *model, int primary, struct error *error)
 {
-    int keeper = recovery_find_last_copy(model, primary);
+    int keeper = recovery_find_last_copy(model, primary),
+        unknown = model_find_replica(model, primary, recovery_has_unknown_data);
+    if (keeper == MODEL_NOBODY && unknown != MODEL_NOBODY &&
+        !model_node_is_lost(model->nodes[primary]))
+        return guard_check_comparable(model, unknown, error);
     return keeper == MODEL_NOBODY ||
            error_set(error,
                "%s, so a move would lose keys. slotctl check shows how to keep them; if nobody "
@@ -205,10 +227,13 @@ static bool guard_check_source(
     if (model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving))
         return true;
     keeper = model_find_replica(model, primary, guard_has_surplus);
-    return keeper != MODEL_NOBODY ? guard_fail_surplus(model, keeper, error)
-                                  : guard_check_followers(model, primary, error) &&
-                                        guard_check_save(model, primary, error) &&
-                                        guard_check_emptied(model, primary, leaving, error);
+    if (keeper != MODEL_NOBODY)
+        return guard_fail_surplus(model, keeper, error);
+    keeper = model_find_replica(model, primary, guard_is_incomparable);
+    return guard_check_followers(model, primary, error) &&
+           (keeper == MODEL_NOBODY || guard_check_comparable(model, keeper, error)) &&
+           guard_check_save(model, primary, error) &&
+           guard_check_emptied(model, primary, leaving, error);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)

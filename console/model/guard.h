@@ -53,6 +53,10 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
  * primary lacks. guard_permits includes this. */
 bool guard_check_followers(const struct model *model, int primary, struct error *error);
 
+/* Whether slotctl can tell if the replica has keys that its primary lacks; true for any other node.
+ * guard_permits includes this where the replica's keys are deleted. */
+bool guard_check_comparable(const struct model *model, int replica, struct error *error);
+
 /* Whether the replica can take over from a running primary without its consent, although the other
  * nodes of the shard will then synchronize. guard_permits checks this without accepts_loss. */
 bool guard_check_other_members(

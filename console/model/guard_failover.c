@@ -99,6 +99,12 @@ bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error)
 {
     bool is_keeper = recovery_risks_sync(model, replica);
+    if (recovery_find_unreadable(model, replica) == primary &&
+        model->nodes[replica]->figures.keys == 0)
+        return error_set(error,
+            "%s has no keys, and slotctl can't read INFO on its primary %s, which is running and "
+            "may have some. To take over anyway, add --accept-loss",
+            finding_node_name(model, replica).text, finding_node_name(model, primary).text);
     if (model_node_is_lost(model->nodes[primary]))
         return true;
     for (int i = 0; i < (int)model->node_count; i++)

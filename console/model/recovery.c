@@ -424,6 +424,20 @@ static bool recovery_is_unreadable(const struct model_node *node)
                (!finding_has_figures(node) || node->is_partly_known));
 }
 
+int recovery_find_unreadable(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    if (recovery_is_unreadable(node) || node->seems_alive)
+        return replica;
+    return finding_has_figures(node) && (recovery_is_unreadable(model->nodes[primary]) ||
+                                            model->nodes[primary]->seems_alive)
+               ? primary
+               : MODEL_NOBODY;
+}
+
 bool recovery_has_unknown_data(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];

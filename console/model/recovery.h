@@ -141,6 +141,10 @@ bool recovery_has_orphaned_keys(const struct model *model, int replica);
 /* Whether the replica is running, but slotctl can't read its INFO, and its primary doesn't list it
  * as connected. It may then have any keys. */
 bool recovery_has_unknown_data(const struct model *model, int replica);
+/* If a running replica can't be compared with its running primary: the one of the two whose INFO
+ * slotctl can't read. Otherwise MODEL_NOBODY. Even a connected replica may have keys that its
+ * primary lacks, or lack some. */
+int recovery_find_unreadable(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
  * or is the last copy, or it or its primary is running but can't say what it has. */
 bool recovery_risks_sync(const struct model *model, int replica);

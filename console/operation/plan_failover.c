@@ -190,6 +190,11 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_add_loss(plan, "Another shard may lose keys.");
             plan_note(plan, "it is safer to %s", first.text);
         }
+        if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)
+            plan_note(plan,
+                "warning: the key counts of %s and %s can't be compared, so any keys that the "
+                "replica has missed are lost as well",
+                plan->nodes[to].name, plan->nodes[from].name);
         plan->steps[0].copy = (int)recovery.copy;
         bool is_replaced = recovery_has_missed_failover(model, model->nodes[replica]);
         if (is_replaced) {

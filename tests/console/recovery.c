@@ -758,7 +758,11 @@ Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TE
     const char *commands[] = { scratch_printf("remove %d", node_port(replica)),
         scratch_printf("rebalance --weight %d=0", node_port(primary)) };
     for (int i = 0; i < 2; i++)
-        cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
+        cr_expect(slotctl("-p %d -n %s", port, commands[i]) == 1 &&
+                      slotctl_printed("can't tell whether replica"),
+            "%s", slotctl_output);
+    const char *partial = scratch_printf("-p %d -n reshard --to %d --range 0", port, port);
+    cr_expect_eq(slotctl("%s", partial), 0, "%s", slotctl_output);
     cr_expect(slotctl("-p %d -n failover %d", port, node_port(replica)) == 1 &&
                   slotctl_printed("refuses INFO"),
         "%s", slotctl_output);
@@ -767,8 +771,9 @@ Test(console_recovery, a_replica_that_cannot_be_examined_is_not_emptied, CASE_TE
     node_launch(primary);
     for (int i = 0; i < 2; i++)
         cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
-                      slotctl_printed("can't read INFO on replica"),
+                      slotctl_printed("can't read INFO on"),
             "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", partial), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes config set masterauth ''", port), 1, "%s", slotctl_output);
     node_expect(replica, "OK", "ACL SETUSER default +info");
     node_expect(primary, "OK", "ACL SETUSER default -info");
@@ -797,6 +802,20 @@ Test(console_recovery, nodes_that_only_slotctl_cannot_reach_are_not_removed, CAS
                 node_address(hidden[i]), closed, node_id(hidden[i])) == 1 &&
                 slotctl_printed("may have the only copy"),
             "%s", slotctl_output);
+}
+
+Test(console_recovery, an_empty_replica_does_not_replace_a_primary_that_cannot_be_examined,
+    CASE_TEST)
+{
+    cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    int port = node_port(cluster->nodes[2]);
+    node_expect(cluster->nodes[0], "OK", "ACL SETUSER default -info");
+    cr_expect(slotctl("-p %d -n failover %d --force", port, port) == 1 &&
+                  slotctl_printed("may have some"),
+        "%s", slotctl_output);
+    cr_expect(slotctl("-p %d -n failover %d --force --accept-loss", port, port) == 0 &&
+                  slotctl_printed("can't be compared"),
+        "%s", slotctl_output);
 }
 
 Test(console_recovery, a_primary_at_maxclients_can_hand_over, CASE_TEST)
