@@ -24,7 +24,12 @@ static bool down_check_node(
     const struct model_node *its = model->nodes[node];
     if (its->contact == MODEL_PORT_CLOSED)
         return up_check_restart(model, &its->address, dir, port, error);
-    if (its->figures.aof == MODEL_AOF_OFF && local_enables_aof(dir, port))
+    const char *appendonly = its->settings.values[SETTING_APPENDONLY];
+    if (its->contact == MODEL_ANSWERED && !finding_has_figures(its) && appendonly[0] == '\0')
+        return error_set(error,
+            "node %u refuses INFO and CONFIG GET, so its append-only file may be outdated", port);
+    if ((its->figures.aof == MODEL_AOF_OFF || strcmp(appendonly, "no") == 0) &&
+        local_enables_aof(dir, port))
         return error_set(error,
             "node %u is running with appendonly no, but its node.conf has yes, so a restart would "
             "lose its latest writes. First run: %s config set appendonly no --rewrite",

@@ -111,6 +111,10 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
     cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf has yes"),
         "%s", slotctl_output);
+    slotctl("-p %d --yes call ACL SETUSER blind on '>secret' +@all -info", port);
+    cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
+                  slotctl_printed("its node.conf has yes"),
+        "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
