@@ -40,6 +40,12 @@ bool guard_check_strays(const struct model *model, int heir, int primary, struct
                                    : model_node_deletes_strays_if_promoted(node);
     if (!deletes || model->nodes[primary]->replica)
         return true;
+    if (heir == primary && node->strays_unknown)
+        return error_set(error,
+            "%s may have keys in slots that it doesn't own, which Valkey deletes in a restart, and "
+            "they can't be counted: make sure that this user may run CLUSTER COUNTKEYSINSLOT and "
+            "SELECT",
+            finding_node_name(model, primary).text);
     slot_set_add_range(&closed, 0, SLOT_COUNT - 1);
     for (size_t i = 0; i < node->view.move_count; i++)
         slot_set_remove(&closed, node->view.moves[i].slot);
