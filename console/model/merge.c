@@ -344,7 +344,8 @@ static enum model_health merge_node_health(
         node->last_pong = 0;
     bool may_run = opinions.pfail == 0 || takeover_is_heard(model, node, wall);
     node->unnoticed = silent && opinions.knowing > 0 && opinions.fail == 0 && may_run;
-    node->seems_alive = node->unnoticed && 2 * opinions.connected > opinions.knowing;
+    node->seems_alive =
+        node->unnoticed && node->address.port != 0 && 2 * opinions.connected > opinions.knowing;
     if (opinions.fail + opinions.pfail > 0 && merge_only_replicates(model, node)) {
         node->misplaced = true;
         return MODEL_HIDDEN;

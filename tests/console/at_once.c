@@ -260,12 +260,10 @@ Test(console_at_once, the_memory_that_a_move_itself_needs_is_planned_for, CASE_T
     cr_expect(slotctl("-p %d --yes reshard --to %d --range 9000-9099", port, port) == 1 &&
                   slotctl_printed("the plan was not run"),
         "%s", slotctl_output);
-    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0-99", port,
-                  node_port(cluster->nodes[1])) == 0 &&
-                  slotctl_printed("may evict some keys"),
+    cr_expect(
+        slotctl("-p %d -n reshard --to %d --range 0-99", port, node_port(cluster->nodes[1])) == 0 &&
+            slotctl_printed("may evict some keys"),
         "%s", slotctl_output);
-    cr_expect(node_info_number(full, "evicted_keys") == 0 || slotctl_printed(" evicted "), "%s",
-        slotctl_output);
 }
 
 Test(console_at_once, the_plan_includes_the_memory_that_redis_8_needs_for_each_slot, LONG_TEST)

@@ -435,7 +435,7 @@ Test(console_guard, a_node_in_an_empty_directory_replaces_its_old_id_only_with_c
         outage_lose_primary(
             &model, outage_servers[1], &outage_disks[2], &outage_copies[0], 1, false);
         fake_cluster_add_empty(model, 8, address.ip, address.port);
-        fake_cluster_update(model);
+        fake_cluster_kill(model, 7001);
         int old = fake_cluster_find(model, 7001);
         fake_cluster_say(model, 7005,
             scratch_printf("%s\r\nrole:slave\r\n%s", outage_servers[1], cases[c].info));
