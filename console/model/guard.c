@@ -452,6 +452,8 @@ bool guard_permits(
     if (guard_primary_of(model, node) != peer)
         return error_set(error, "%s is no longer a replica of %s",
             finding_node_name(model, node).text, finding_node_name(model, peer).text);
-    return request->action == GUARD_HAND_OVER ? guard_check_hand_over(model, node, peer, error)
-                                              : guard_check_take_over(model, request, error);
+    if (request->action == GUARD_TAKE_OVER)
+        return guard_check_take_over(model, request, error);
+    return guard_check_hand_over(model, node, peer, error) &&
+           (request->accepts_loss || guard_check_skipped(model, node, error));
 }

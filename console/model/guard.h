@@ -57,6 +57,10 @@ bool guard_check_followers(const struct model *model, int primary, struct error 
  * guard_permits includes this where the replica's keys are deleted. */
 bool guard_check_comparable(const struct model *model, int replica, struct error *error);
 
+/* Whether the replica has applied all commands of its primary. guard_permits checks this before a
+ * primary hands over, unless accepts_loss is set. */
+bool guard_check_skipped(const struct model *model, int replica, struct error *error);
+
 /* Whether the replica can take over from a running primary without its consent, although the other
  * nodes of the shard will then synchronize. guard_permits checks this without accepts_loss. */
 bool guard_check_other_members(

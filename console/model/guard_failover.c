@@ -27,6 +27,17 @@ static bool guard_check_json(
         node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
 }
 
+/* A failover to a replica that has more keys than its primary is how those are saved. */
+bool guard_check_skipped(const struct model *model, int replica, struct error *error)
+{
+    const struct model_node *node = model->nodes[replica];
+    return !model_node_has_skipped_writes(node) || model_has_surplus(model, node) ||
+           replica_json_is_only_copy(model, replica) ||
+           error_set(error, "%s: %s. Or run slotctl failover %s --accept-loss",
+               recovery_describe_skipped(model, replica).text, recovery_skipped_advice,
+               finding_node_name(model, replica).text);
+}
+
 bool guard_check_hand_over(const struct model *model, int replica, int primary, struct error *error)
 {
     const struct model_node *node = model->nodes[replica];

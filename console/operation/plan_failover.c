@@ -176,6 +176,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     struct finding_text risk = plan_failover_risk(model, replica, primary);
     bool deletes_strays = model_node_deletes_strays_if_promoted(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
+        plan->accepts_loss = plan->steps[0].accepts_loss =
+            !guard_check_skipped(model, replica, NULL);
+        if (plan->accepts_loss)
+            plan_add_loss(plan, "The writes that the replica has skipped will be lost.");
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
             "redirected%s%s",

@@ -193,3 +193,25 @@ Test(console_rolling_resume, stops_at_a_node_that_returns_with_another_password,
     cr_expect(slotctl_printed(scratch_printf("%d doesn't answer", node_port(cluster->nodes[1]))),
         "%s", slotctl_output);
 }
+
+/* The command stands for an upgrade after which the replica rejects a command that clients use. */
+Test(console_rolling_resume, a_replica_that_has_begun_to_skip_writes_is_not_promoted, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(0xf, 2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    int port = node_port(primary);
+    node_expect(primary, "OK", "SET b old");
+    node_stop(replica);
+    node_add_config(replica, "rename-command APPEND \"\"\n");
+    node_restart(replica);
+    slotctl_wait_clean(cluster);
+    cr_expect(slotctl("-p %d --yes rolling --at %d,%d sh -c 'printf \"APPEND b er\\nWAIT 1 0\\n\" "
+                      "| redis-cli -p %d'",
+                  port, port, node_port(replica), port) == 1 &&
+                  slotctl_printed("has rejected a replicated command"),
+        "%s", slotctl_output);
+    cr_expect(node_has_role(primary, "master"));
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --accept-loss", port, port), 0, "%s", slotctl_output);
+}
