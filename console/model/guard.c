@@ -79,9 +79,9 @@ bool guard_check_comparable(const struct model *model, int replica, struct error
     return unreadable == MODEL_NOBODY ||
            error_set(error,
                "slotctl can't read INFO on %s, so it can't tell whether replica %s has the only "
-               "copy of some keys. slotctl check shows the cause; if nobody needs the replica's "
-               "keys, stop it first",
-               finding_node_name(model, unreadable).text, finding_node_name(model, replica).text);
+               "copy of some keys. slotctl check shows the cause%s",
+               finding_node_name(model, unreadable).text, finding_node_name(model, replica).text,
+               unreadable == replica ? "; if nobody needs its keys, stop the replica first" : "");
 }
 
 bool guard_check_followers(const struct model *model, int primary, struct error *error)

@@ -69,7 +69,8 @@ static bool spare_can_follow(
     if (model_has_surplus(model, node) ||
         replica_json_is_only_copy(model, model_find_id(model, &node->id)))
         return false;
-    if (spare_find_sync_obstacle(node, primary) != NULL)
+    if (spare_find_sync_obstacle(node, primary) != NULL ||
+        recovery_find_unreadable(model, model_find_id(model, &node->id)) != MODEL_NOBODY)
         return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */

@@ -87,6 +87,18 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, no_replica_is_taken_from_a_primary_that_cannot_be_examined)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+    fake_cluster_say(model, 7001, "role:master\r\n");
+    for (int port = 7004; port <= 7005; port++)
+        fake_cluster_say(model, port, "role:slave\r\nmaster_link_status:up\r\n");
+    cr_expect_neq(spare_find_replica(model, shard), MODEL_NOBODY);
+    model->nodes[fake_cluster_find(model, 7001)]->contact = MODEL_CLIENTS_FULL;
+    cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY);
+}
+
 Test(console_repairs, no_replica_moves_to_a_primary_at_maxclients)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
