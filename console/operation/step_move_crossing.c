@@ -417,6 +417,9 @@ static void step_crossing_on_clients(
                 "another slotctl is moving slots of %s (connection name %.*s), and Redis runs one "
                 "atomic migration at a time",
                 step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
+        else if (end == CROSSING_TARGET && step_others_resets(&other))
+            snprintf(crossing->found, sizeof crossing->found, "another slotctl is removing %s",
+                step_node_name(operation, node));
         else if (!crossing->entered && end == CROSSING_TARGET && step_others_receives(&other) &&
                  step_others_is_foreign_move(&other) && step_room_is_limited(operation))
             snprintf(crossing->found, sizeof crossing->found,

@@ -203,6 +203,11 @@ bool step_others_hands_over(const struct other *other)
     return other->idle < SILENT_S && bytes_is(other->name, STEP_OTHERS_HANDS_OVER);
 }
 
+bool step_others_resets(const struct other *other)
+{
+    return other->idle < SILENT_S && bytes_is(other->name, STEP_OTHERS_RESETS);
+}
+
 static bool step_others_is_own(const struct other *other)
 {
     struct buffer own = { 0 };

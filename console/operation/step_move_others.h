@@ -12,6 +12,8 @@ void step_move_others_note(struct plan *plan, const struct plan_step *step, stru
  * keys that it has moved, if it hands over during an atomic migration. So a failover and such a
  * move each name a connection first, and then look for the other's. */
 #define STEP_OTHERS_HANDS_OVER "slotctl-hands-over"
+/* The same for a node that is about to be reset, and a move to that node. */
+#define STEP_OTHERS_RESETS "slotctl-resets"
 
 /* One line of CLIENT LIST. */
 struct other {
@@ -26,7 +28,9 @@ bool step_others_gives(const struct other *other, struct slot_set *slots);
 bool step_others_receives(const struct other *other);
 /* Whether a slotctl is replacing this node with its replica. */
 bool step_others_hands_over(const struct other *other);
-/* Whether a slotctl other than this process does either. */
+/* Whether a slotctl is resetting this node. */
+bool step_others_resets(const struct other *other);
+/* Whether a slotctl other than this process moves slots from or to this node. */
 bool step_others_is_foreign_move(const struct other *other);
 /* Whether the last command of the connection moves slots, was sent in the last seconds, and isn't
  * slotctl's. */

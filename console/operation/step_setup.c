@@ -7,6 +7,7 @@
 #include "console/operation/members.h"
 #include "console/operation/started.h"
 #include "console/operation/step.h"
+#include "console/operation/step_move_others.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -170,9 +171,28 @@ static void step_setup_on_left(
         step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
 }
 
+/* A node without keys accepts CLUSTER RESET even if it has just received slots. */
+static void step_setup_on_clients(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes clients;
+    struct other other;
+    bool is_listed = error == NULL && reply_text(reply, &clients);
+    while (is_listed && step_others_next(&clients, &other)) {
+        if (step_others_receives(&other) && step_others_is_foreign_move(&other)) {
+            step_setup_fail(operation, node,
+                "another slotctl is moving slots to it: wait until that has finished");
+            return;
+        }
+    }
+    step_ask_words(operation, node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
+}
+
 static void step_setup_reset(struct operation *operation, const struct plan_step *step)
 {
-    step_ask_words(operation, step->node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
+    step_ask_words(operation, step->node, step_ignore_reply, NULL, "CLIENT", "SETNAME",
+        STEP_OTHERS_RESETS, NULL);
+    step_ask_words(operation, step->node, step_setup_on_clients, NULL, "CLIENT", "LIST", NULL);
 }
 
 static void step_setup_on_new_id(

@@ -171,6 +171,30 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+Test(console_at_once, a_node_is_not_removed_and_given_slots_at_the_same_time, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *node = cluster_add_node(cluster, NULL);
+    const char *output = scratch_path("reshard.out");
+    int port = cluster_first_port(cluster), status;
+    cluster_meet_node(cluster, node);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(node, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    cr_expect(slotctl("-p %d --yes remove %d", port, node_port(node)) == 1 &&
+                  slotctl_printed("is moving slots to it"),
+        "%s", slotctl_output);
+    node_expect(node, "OK", "CLIENT SETNAME slotctl-resets");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d reshard --to %d --range 0 --yes", port, node_port(node)));
+    wait_until(
+        LIMIT_MS, slotctl_has_ended(pid) ||
+                      (file_exists(output) && strstr(file_read(output, NULL), "is removing")));
+    cr_assert_not(slotctl_has_ended(pid), "%s", file_read(output, NULL));
+    node_expect(node, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+}
+
 /* Each move fits below the target's maxmemory, but both together don't. */
 static void two_moves_make_their_target_evict_nothing(void)
 {
