@@ -574,7 +574,8 @@ static void backup_print_result(const struct backup *backup)
                 backup->shards[i].file, backup->shards[i].unknown_type, backup->shards[i].version);
     if (strays > 0)
         cli_print(backup->cli,
-            "%s of them are on nodes that don't own their slots, so restore will skip them; see "
+            "%s of them are on nodes that don't own their slots, so restore will skip them. Unless "
+            "they are copies made by a running atomic migration, see "
             "slotctl check\n",
             format_count(&keys, strays));
 }
