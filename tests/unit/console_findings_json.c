@@ -272,7 +272,8 @@ Test(console_findings_json, plans_state_what_may_happen_to_documents)
     int primary = run_json(7001, MODEL_JSON_SLOTD), plain = run_json(7004, MODEL_JSON_NONE);
     model->nodes[plain]->figures.has_rejected = true;
     expect_note(
-        plan_failover(model, plain, PLAN_FAILOVER_PLAIN, &plan, &error), &plan, "may lack writes");
+        plan_failover_lossy(model, plain, PLAN_FAILOVER_PLAIN, RECOVERY_OLD_COPY, &plan, &error),
+        &plan, "may lack writes");
 
     run_json(7004, MODEL_JSON_SLOTD);
     run_json(7005, MODEL_JSON_SLOTD);
