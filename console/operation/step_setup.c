@@ -172,6 +172,20 @@ static void step_setup_on_left(
 }
 
 /* A node without keys accepts CLUSTER RESET even if it has just received slots. */
+static void step_setup_on_last_view(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct model_view view;
+    if (!step_setup_parse_view(operation, node, reply, error, &view))
+        return;
+    bool has_slots = model_view_own(&view)->range_count > 0;
+    model_view_free(&view);
+    if (has_slots && operation->plan.kind == PLAN_REMOVE)
+        step_setup_fail(operation, node, "it has just received slots");
+    else
+        step_ask_words(operation, node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
+}
+
 static void step_setup_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -185,7 +199,7 @@ static void step_setup_on_clients(
             return;
         }
     }
-    step_ask_words(operation, node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
+    step_ask_words(operation, node, step_setup_on_last_view, NULL, "CLUSTER", "NODES", NULL);
 }
 
 static void step_setup_reset(struct operation *operation, const struct plan_step *step)
