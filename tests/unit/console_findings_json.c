@@ -7,6 +7,7 @@
 #include "console/model/recovery.h"
 #include "console/model/spare.h"
 #include "console/operation/plan.h"
+#include "console/operation/plan_failover.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
