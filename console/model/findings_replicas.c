@@ -358,6 +358,12 @@ static void findings_find_surplus(
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
         if (model_misplaced_keys(model, model->nodes[i]) > 0)
             findings_advise_on_misplaced(finding, model, i);
+        else if (model_node_has_skipped_writes(model->nodes[i]))
+            finding_advise(finding,
+                "%s: it has rejected a replicated command, so these may be keys that clients have "
+                "deleted, and it may lack other writes. See its log. If you don't need the keys, "
+                "stop the replica and replace it",
+                recovery_backup_describe_memory(model, i).text);
         else if (model_surplus_keys(model, model->nodes[i]) > 0)
             finding_advise(finding,
                 "%s: a full sync deletes these keys. If the primary can't store them, fail over to "

@@ -27,13 +27,12 @@ static bool guard_check_json(
         node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
 }
 
-/* A failover to a replica that has more keys than its primary is how those are saved. */
+/* Having more keys than its primary is no exception, because it may have skipped deletions. */
 bool guard_check_skipped(const struct model *model, int replica, struct error *error)
 {
     const struct model_node *node = model->nodes[replica];
-    return !model_node_has_skipped_writes(node) || model_has_surplus(model, node) ||
-           replica_json_is_only_copy(model, replica) ||
-           error_set(error, "%s: %s. Or run slotctl failover %s --accept-loss",
+    return !model_node_has_skipped_writes(node) || replica_json_is_only_copy(model, replica) ||
+           error_set(error, "%s: %s. Or run slotctl failover %s with --accept-loss",
                recovery_describe_skipped(model, replica).text, recovery_skipped_advice,
                finding_node_name(model, replica).text);
 }
@@ -125,7 +124,8 @@ bool guard_check_other_members(
                 "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
                 "check advises, and then add --accept-loss",
                 finding_node_name(model, i).text, finding_node_name(model, replica).text);
-    return is_keeper || guard_check_save(model, primary, error); /* a last copy must not wait */
+    return is_keeper || /* a last copy must not wait */
+           (guard_check_save(model, primary, error) && guard_check_skipped(model, replica, error));
 }
 
 /* Without its primary, a replica takes over with what it has. */

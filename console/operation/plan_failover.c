@@ -64,8 +64,9 @@ static bool plan_failover_check(
     return guard_permits(model, request, error);
 }
 
-/* What a failover with the primary's consent may lose; empty: nothing. */
-static struct finding_text plan_failover_risk(const struct model *model, int replica, int primary)
+/* Why a failover with the primary's consent may lose JSON documents; empty: it doesn't. */
+static struct finding_text plan_failover_json_risk(
+    const struct model *model, int replica, int primary)
 {
     const struct model_node *node = model->nodes[replica], *other = model->nodes[primary];
     struct finding_text risk = replica_json_describe(model, replica, primary);
@@ -76,8 +77,6 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
             "slotctl can't tell whether JSON documents would be lost, because it can't read INFO "
             "on %s",
             finding_node_name(model, other->figures_at == 0 ? primary : replica).text);
-    else if (model_node_has_skipped_writes(node))
-        risk = recovery_describe_skipped(model, replica);
     return risk;
 }
 
@@ -173,7 +172,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_FAILOVER_STEP, to, from);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
-    struct finding_text risk = plan_failover_risk(model, replica, primary);
+    struct finding_text risk = plan_failover_json_risk(model, replica, primary);
+    if (risk.text[0] == '\0' && model_node_has_skipped_writes(model->nodes[replica]))
+        risk = recovery_describe_skipped(model, replica);
     bool deletes_strays = model_node_deletes_strays_if_promoted(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan->accepts_loss = plan->steps[0].accepts_loss =
@@ -248,7 +249,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }
     if (mode == PLAN_FAILOVER_PLAIN
-            ? risk.text[0] != '\0'
+            ? plan_failover_json_risk(model, replica, primary).text[0] != '\0'
             : replica_json_of(model, model->nodes[replica]) != REPLICA_JSON_SAME)
         plan_add_loss(plan, "JSON documents may be lost.");
     if (deletes_strays && plan->steps[0].strays == 0)

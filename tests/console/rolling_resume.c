@@ -202,7 +202,7 @@ Test(console_rolling_resume, a_replica_that_has_begun_to_skip_writes_is_not_prom
     int port = node_port(primary);
     node_expect(primary, "OK", "SET b old");
     node_stop(replica);
-    node_add_config(replica, "rename-command APPEND \"\"\n");
+    node_add_config(replica, "rename-command APPEND \"\"\nrename-command UNLINK \"\"\n");
     node_restart(replica);
     slotctl_wait_clean(cluster);
     cr_expect(slotctl("-p %d --yes rolling --at %d,%d sh -c 'printf \"APPEND b er\\nWAIT 1 0\\n\" "
@@ -211,7 +211,13 @@ Test(console_rolling_resume, a_replica_that_has_begun_to_skip_writes_is_not_prom
                   slotctl_printed("has rejected a replicated command"),
         "%s", slotctl_output);
     cr_expect(node_has_role(primary, "master"));
-    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    node_expect(primary, "OK", "SET {b}stale x");
+    node_expect(primary, "1", "UNLINK {b}stale");
+    node_expect(primary, "1", "WAIT 1 0");
+    for (int forces = 0; forces <= 1; forces++)
+        cr_expect_eq(slotctl("-p %d --yes failover %d %s", port, node_port(replica),
+                         forces ? "--force" : ""),
+            1, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --accept-loss", port, port), 0, "%s", slotctl_output);
 }
