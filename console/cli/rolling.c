@@ -382,6 +382,8 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE)
         code = cli_check_losses(cli, begun);
     rolling_warn_of_changed_settings(cli, node, &settings);
+    if (!rolling_is_slotd(program) && before.version[0] != '\0')
+        rolling->syncs |= rolling_sync_has_become_needed(cli->model, &node->id, &before);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
     rolling_sync_expect(cli->model, &node->id, false);

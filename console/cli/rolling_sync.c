@@ -44,11 +44,19 @@ struct rolling_sync rolling_sync_begin(
                                                   model_missing_keys(model, node) > 0 };
     rolling_sync_expect(model, id, true);
     memcpy(before.run_id, node->run_id, sizeof before.run_id);
+    memcpy(before.version, node->figures.version, sizeof before.version);
     if (primary != NULL) {
         memcpy(before.primary_run_id, primary->run_id, sizeof before.primary_run_id);
         before.partial_syncs = primary->figures.partial_syncs;
     }
     return before;
+}
+
+bool rolling_sync_has_become_needed(
+    const struct model *model, const struct node_id *id, const struct rolling_sync *before)
+{
+    const struct model_node *primary = rolling_sync_primary(model, model_find_id(model, id));
+    return primary != NULL && !model_version_reads(before->version, primary->figures.version);
 }
 
 /* The primary's count of full syncs would prove nothing: it includes those of other replicas, and

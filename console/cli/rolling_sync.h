@@ -16,6 +16,7 @@ void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_
 
 /* The state of a node and its primary just before the node's command. */
 struct rolling_sync {
+    char version[sizeof((struct model_figures *)0)->version];
     bool is_required; /* by --full-sync, or because the node is likely to lack writes */
     char run_id[41], primary_run_id[41];
     int64_t partial_syncs; /* of the primary */
@@ -24,6 +25,9 @@ struct rolling_sync {
 /* The node must be in the model. */
 struct rolling_sync rolling_sync_begin(
     struct model *model, const struct node_id *id, bool is_required);
+/* Whether a newer server has become the node's primary while its command was running. */
+bool rolling_sync_has_become_needed(
+    const struct model *model, const struct node_id *id, const struct rolling_sync *before);
 /* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A
  * node that is still too old for that is left alone, which is an error if the sync is required.
  * Returns an exit code. */

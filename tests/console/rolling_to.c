@@ -108,6 +108,31 @@ Test(console_rolling_to, a_former_primary_gets_what_it_skipped_before_its_upgrad
     expect_increments(cluster->nodes[0], "2");
 }
 
+/* The upgraded replica takes over while the command of the other one is running. */
+static void fail_over_and_increment(struct node *replica)
+{
+    struct node *upgraded = cluster->nodes[1];
+    node_expect(upgraded, "OK", "CLUSTER FAILOVER");
+    wait_until(30000, node_has_role(upgraded, "master") && node_in_sync(replica, upgraded));
+    node_text(upgraded, "HINCRBYFLOAT h f 1");
+    wait_until(20000, node_info_number(replica, "unexpected_error_replies") > 0);
+}
+
+Test(console_rolling_to, a_failover_during_the_command_can_make_a_full_sync_necessary, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    struct node *second = cluster_add_node(cluster, NULL);
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(second), port), 0, "%s",
+        slotctl_output);
+    cr_assert_eq(roll(scratch_printf("--at %d", node_port(cluster->nodes[1])), newer, NULL), 0,
+        "%s", slotctl_output);
+    before_stop = fail_over_and_increment;
+    cr_assert_eq(
+        roll(scratch_printf("--at %d", node_port(second)), newer, NULL), 0, "%s", slotctl_output);
+    expect_increments(second, "1");
+}
+
 static void increment_and_fail(struct node *replica)
 {
     increment(replica);
