@@ -23,7 +23,7 @@ static bool takeover_has_majority(const struct model *model, const struct model_
 }
 
 /* Whether the voter doesn't know the primary, or none of its replicas. A node votes only if it
- * knows both the candidate and its primary. */
+ * knows both the candidate and its primary, and is asked only if the candidate knows it. */
 static bool takeover_has_forgotten(
     const struct model *model, int voter, const struct model_node *primary)
 {
@@ -35,7 +35,8 @@ static bool takeover_has_forgotten(
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!takeover_is_replica_of(model->nodes[i], primary))
             continue;
-        if (model_find_line(model, voter, i) != NULL)
+        if (model_find_line(model, voter, i) != NULL &&
+            (!model->nodes[i]->has_view || model_find_line(model, i, voter) != NULL))
             return false;
         has_replica = true;
     }
