@@ -116,6 +116,7 @@ static void fail_over_and_increment(struct node *replica)
     wait_until(30000, node_has_role(upgraded, "master") && node_in_sync(replica, upgraded));
     node_text(upgraded, "HINCRBYFLOAT h f 1");
     wait_until(20000, node_info_number(replica, "unexpected_error_replies") > 0);
+    node_expect(replica, "OK", "SAVE");
 }
 
 Test(console_rolling_to, a_failover_during_the_command_can_make_a_full_sync_necessary, LONG_TEST)
