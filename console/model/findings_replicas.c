@@ -305,7 +305,7 @@ static void findings_find_incomplete(
         bool has_skipped = primary != MODEL_NOBODY && finding_has_figures(node) &&
                            node->figures.link_up && model_node_has_skipped_writes(node);
         if ((count == 0 && !has_skipped) || model_misplaced_keys(model, node) > 0 ||
-            replica_json_explains_missing_keys(model, i))
+            replica_json_explains_missing_keys(model, i) || model_keeps_skipped_writes(model, node))
             continue;
         if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||
             capacity_lacks_database(node, model->nodes[primary]))

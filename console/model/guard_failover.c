@@ -31,6 +31,17 @@ static bool guard_check_json(
 bool guard_check_skipped(const struct model *model, int replica, struct error *error)
 {
     const struct model_node *node = model->nodes[replica];
+    struct format keys;
+    if (model_keeps_skipped_writes(model, node) && model_missing_keys(model, node) > 0 &&
+        !replica_json_is_only_copy(model, replica))
+        return error_set(error,
+            "%s lacks %s of its primary, which has rejected replicated commands and may have "
+            "missed their "
+            "deletion. Save the keys of both nodes, and then run slotctl failover %s with "
+            "--accept-loss",
+            finding_node_name(model, replica).text,
+            format_keys(&keys, model_missing_keys(model, node)),
+            finding_node_name(model, replica).text);
     return !model_node_has_skipped_writes(node) || replica_json_is_only_copy(model, replica) ||
            error_set(error, "%s: %s. Or run slotctl failover %s with --accept-loss",
                recovery_describe_skipped(model, replica).text, recovery_skipped_advice,
@@ -76,6 +87,7 @@ bool guard_check_hand_over(const struct model *model, int replica, int primary, 
             recovery_describe_surplus(model, replica).text);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 || replica_json_explains_missing_keys(model, replica) ||
+           model_keeps_skipped_writes(model, node) || /* see guard_check_skipped */
            error_set(error,
                "%s would be lost: %s is missing them, although it has received all writes. "
                "slotctl check shows how to copy them",

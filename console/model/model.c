@@ -203,12 +203,18 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
     return model_missing_between(&replica->figures, &primary->figures);
 }
 
-bool model_has_surplus(const struct model *model, const struct model_node *replica)
+/* A full sync clears a replica's second replication ID. */
+bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return model_surplus_keys(model, replica) > 0 ||
-           (primary != NULL && model_node_has_skipped_writes(primary) &&
-               !model_node_has_skipped_writes(replica) && !model_node_reads_all(primary, replica));
+    return primary != NULL && model_node_has_skipped_writes(primary) &&
+           !model_node_has_skipped_writes(replica) &&
+           (!model_node_reads_all(primary, replica) || replica->figures.second_offset > 0);
+}
+
+bool model_has_surplus(const struct model *model, const struct model_node *replica)
+{
+    return model_surplus_keys(model, replica) > 0 || model_keeps_skipped_writes(model, replica);
 }
 
 /* Of a primary. One that was last seen as a replica may have been in another shard then. */
@@ -256,6 +262,8 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
 
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)
 {
+    if (model_node_has_skipped_writes(a) && !model_node_has_skipped_writes(b))
+        return false; /* it may have skipped deletions */
     const struct model_figures *own = &a->figures, *its = &b->figures;
     if (own->offset == its->offset && model_count_misplaced(a, b) > 0)
         return own->uptime > its->uptime; /* the other has been restarted since */

@@ -180,6 +180,9 @@ int64_t model_misplaced_keys(const struct model *model, const struct model_node 
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);
 /* Whether it has such keys, or may have writes that its primary has skipped as a replica. */
 bool model_has_surplus(const struct model *model, const struct model_node *replica);
+/* Whether the replica may have writes that its primary rejected before it took over. If the primary
+ * has more keys then, it may have skipped their deletion. model_has_surplus includes this. */
+bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica);
 /* Whether the replica gets one full sync after another without ever connecting, and runs a version
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */

@@ -549,6 +549,15 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
                                                     : first->figures.keys > second->figures.keys;
 }
 
+/* Whether replica a is preferable if it has no less data than b. */
+static bool recovery_is_safer(const struct model *model, int a, int b)
+{
+    bool a_skips = model_node_has_skipped_writes(model->nodes[a]),
+         b_skips = model_node_has_skipped_writes(model->nodes[b]);
+    return a_skips != b_skips ? b_skips
+                              : clocks_expire_early(model, b) && !clocks_expire_early(model, a);
+}
+
 /* Unlike model_best_replica(), this may choose one that hasn't been connected since its restart. */
 static int recovery_best_replica(
     const struct model *model, int primary, const int *replicas, unsigned count)
@@ -557,7 +566,7 @@ static int recovery_best_replica(
     for (unsigned r = 0; r < count && best != MODEL_NOBODY; r++)
         if (!model_node_is_lost(model->nodes[replicas[r]]) &&
             (recovery_has_more(model, primary, replicas[r], best) ||
-                (clocks_expire_early(model, best) && !clocks_expire_early(model, replicas[r]) &&
+                (recovery_is_safer(model, replicas[r], best) &&
                     !recovery_has_more(model, primary, best, replicas[r]))))
             best = replicas[r];
     return best;

@@ -175,12 +175,15 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     struct finding_text risk = plan_failover_json_risk(model, replica, primary);
     if (risk.text[0] == '\0' && model_node_has_skipped_writes(model->nodes[replica]))
         risk = recovery_describe_skipped(model, replica);
+    else if (risk.text[0] == '\0' && model_missing_keys(model, model->nodes[replica]) > 0)
+        text_print(risk.text, sizeof risk.text, "the keys that only %s has are lost",
+            plan->nodes[from].name);
     bool deletes_strays = model_node_deletes_strays_if_promoted(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan->accepts_loss = plan->steps[0].accepts_loss =
             !guard_check_skipped(model, replica, NULL);
         if (plan->accepts_loss)
-            plan_add_loss(plan, "The writes that the replica has skipped will be lost.");
+            plan_add_loss(plan, "Writes that only the old primary has will be lost.");
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
             "redirected%s%s",

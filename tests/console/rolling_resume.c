@@ -220,4 +220,13 @@ Test(console_rolling_resume, a_replica_that_has_begun_to_skip_writes_is_not_prom
             1, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --accept-loss", port, port), 0, "%s", slotctl_output);
+
+    /* The former primary now has the only correct copy, although it has one key fewer. */
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(slotctl("-p %d --yes fix", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --accept-loss", port, port), 0, "%s", slotctl_output);
+    node_expect(primary, "older", "GET b");
 }

@@ -99,6 +99,23 @@ Test(console_repairs, no_replica_is_taken_from_a_primary_that_cannot_be_examined
     cr_expect_eq(spare_find_replica(model, shard), MODEL_NOBODY);
 }
 
+Test(console_repairs, a_skipped_deletion_does_not_make_a_replica_the_better_copy)
+{
+    static const char info[] =
+        "redis_version:7.0.15\r\nrole:slave\r\nmaster_link_status:down\r\n"
+        "master_link_down_since_seconds:1\r\nmaster_replid:a\r\nslave_repl_offset:900\r\n"
+        "unexpected_error_replies:%d\r\ndb0:keys=%d,expires=0\r\n";
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_kill(model, 7001);
+    for (int skips = 7004; skips <= 7005; skips++) {
+        for (int port = 7004; port <= 7005; port++)
+            fake_cluster_say(
+                model, port, scratch_printf(info, port == skips, 40 + (port == skips)));
+        cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).replica,
+            fake_cluster_find(model, skips == 7004 ? 7005 : 7004));
+    }
+}
+
 Test(console_repairs, no_replica_moves_to_a_primary_at_maxclients)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
