@@ -44,6 +44,14 @@ Test(console_open_slots, are_moved_first_by_the_next_reshard)
     cr_assert(plan.steps[0].resumed);
     cr_assert(slot_set_has(plan.steps[0].slots, 77));
     cr_assert_eq(plan_slot_count(&plan), 11);
+
+    plan_free(&plan);
+    struct slot_set ranges = { { 0 } };
+    slot_set_add(&ranges, 3);
+    request =
+        (struct plan_reshard_request){ .to = node_at(7003), .ranges = &ranges, .replace = true };
+    cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    cr_expect_eq(plan_slot_count(&plan), 1, "--replace applies only to the range");
 }
 
 Test(console_open_slots, that_the_target_owns_already_are_not_counted_twice)
