@@ -225,9 +225,11 @@ static void step_slot_migrate_failed(struct moving_slot *slot, const char *error
     if (slot->failures == 1 && !step_slot_others_fail(slot))
         step_log(slot->operation, "slot %u: MIGRATE failed, retrying: %.300s%s", slot->number,
             error,
-            strncmp(error, "IOERR", 5) == 0 ? ". The keys may still reach the target, so a key "
-                                              "that a client deletes now may reappear"
-                                            : "");
+            strstr(error, "Target instance replied") == NULL && !step_request_is_busy(error) &&
+                    !step_move_is_cluster_down(error)
+                ? ". The keys may still reach the target, so a key that a client deletes now may "
+                  "reappear"
+                : "");
     slot->next = step_slot_ask_target;
     event_add(slot->timer, &wait);
 }
@@ -237,7 +239,7 @@ static void step_slot_on_target_asked(
 {
     operation->move->target_silent = reply == NULL;
     if (reply == NULL) {
-        step_slot_migrate_failed(context, step_slot_silence);
+        step_slot_migrate_failed(context, step_request_is_busy(error) ? error : step_slot_silence);
         return;
     }
     step_move_slot_send(operation);
