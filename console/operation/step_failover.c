@@ -279,16 +279,20 @@ static void step_failover_ask_slots(struct operation *operation)
 
 static void step_failover_ask_info(struct operation *operation);
 
-static int step_failover_find_replica(const struct operation *operation)
+/* Whether the keys that the replica lacks are no reason to stop. */
+static bool step_failover_may_lack_keys(const struct operation *operation)
 {
-    return model_find_id(
-        operation->options.model, &operation->plan.nodes[step_current(operation)->node].id);
+    const struct model *model = operation->options.model;
+    const struct plan_step *step = step_current(operation);
+    int replica = step_node_index(operation, step->node);
+    return replica != MODEL_NOBODY &&
+           (replica_json_explains_missing_keys(model, replica) ||
+               (step->accepts_loss && model_keeps_skipped_writes(model, model->nodes[replica])));
 }
 
 static void step_failover_on_info(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    int replica = step_failover_find_replica(operation);
     struct bytes info;
     struct format keys;
     char why[300];
@@ -298,9 +302,7 @@ static void step_failover_on_info(
     } else if (reply == NULL && step_failover_is_reachable(operation, node)) {
         snprintf(why, sizeof why, "the keys of the two nodes can't be compared: %.200s", error);
         step_failover_fail(operation, why);
-    } else if (operation->comparison.missing == 0 ||
-               (replica != MODEL_NOBODY &&
-                   replica_json_explains_missing_keys(operation->options.model, replica))) {
+    } else if (operation->comparison.missing == 0 || step_failover_may_lack_keys(operation)) {
         step_failover_ask_slots(operation);
     } else {
         snprintf(why, sizeof why,
@@ -321,9 +323,8 @@ static void step_failover_ask_info(struct operation *operation)
 
 static void step_failover_compare(struct operation *operation)
 {
-    int replica = step_failover_find_replica(operation);
     key_comparison_begin(&operation->comparison,
-        replica != MODEL_NOBODY ? operation->options.model->nodes[replica] : NULL, client_now());
+        step_node_in_model(operation, step_current(operation)->node), client_now());
     step_failover_ask_info(operation);
 }
 
