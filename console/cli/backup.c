@@ -575,8 +575,7 @@ static void backup_print_result(const struct backup *backup)
     if (strays > 0)
         cli_print(backup->cli,
             "%s of them are on nodes that don't own their slots, so restore will skip them. Unless "
-            "they are copies made by a running atomic migration, see "
-            "slotctl check\n",
+            "they are copies made by a running atomic migration, see slotctl check\n",
             format_count(&keys, strays));
 }
 

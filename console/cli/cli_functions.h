@@ -20,9 +20,9 @@ struct bytes cli_functions_name(struct bytes code);
 /* The code in an element of the reply to FUNCTION LIST WITHCODE; empty if it has none. */
 struct bytes cli_functions_code(const struct redisReply *library);
 /* Loads these libraries on all primaries, and prints their number. Unless `replace` is set,
- * existing libraries are kept, and one that would differ between the primaries is refused. On failure, returns false and sets keys->failure.
- * Libraries that a node refuses are listed in `refusal`, which is otherwise left as it is; if it is
- * NULL, they are a failure. */
+ * existing libraries are kept, and one that would differ between the primaries is refused. On
+ * failure, returns false and sets keys->failure. Refused libraries are listed in `refusal`, which is
+ * otherwise left as it is; if it is NULL, they are a failure. */
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal);
 /* Deletes a library on all primaries that have it. Fails in the same way. */

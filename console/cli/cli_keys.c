@@ -222,8 +222,7 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
     } else if (reply_error_is(reply, "BUSYKEY")) {
         cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
     } else if (cli_keys_is_about_key(request, reply)) {
-        if (request->payload.len > 0 ||
-            request->replace) /* otherwise it is reported when written */
+        if (request->payload.len > 0 || request->replace) /* not for EXISTS: a write follows */
             cli_keys_refuse(request, text);
     } else {
         char where[ADDRESS_TEXT_MAX];

@@ -58,8 +58,7 @@ const struct cli_command failover_command = {
             "don't wait for a vote of the other primaries either" },
         [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
             "take over even if the replica is outdated or has skipped writes, if keys will be "
-            "evicted or "
-            "deleted, or if another shard may then elect an outdated replica" } },
+            "evicted or deleted, or if another shard may then elect an outdated replica" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

@@ -142,10 +142,9 @@ static int replace_remove(struct replacement *replacement)
         !model_node_is_lost(model->nodes[old]) && model->nodes[old]->replica)
         return cli_fail(cli, CLI_PROBLEM,
             "%s has rejected a replicated command, so it may lack writes that %s has, and that "
-            "node "
-            "was not removed. If the log of the new node shows that the command was harmless, run "
-            "CONFIG RESETSTAT on it and continue; otherwise keep the old node, and fail over to it "
-            "if the new one has become the primary",
+            "node was not removed. If the log of the new node shows that the command was harmless, "
+            "run CONFIG RESETSTAT on it and continue; otherwise keep the old node, and fail over "
+            "to it if the new one has become the primary",
             finding_node_name(model, new_node).text, finding_node_name(model, old).text);
     return plan_remove(model, old, replacement->accepts_loss, &plan, &error)
                ? cli_plan_run(cli, &plan)

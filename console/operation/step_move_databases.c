@@ -17,7 +17,7 @@ static void step_database_on_selected(
         slot->wrong_database = !reply_is_ok(reply);
 }
 
-/* Asks the target for the next database in which the source has keys, and at last for 0. */
+/* Asks the target for the next database in which the source has keys, and finally for database 0. */
 static void step_database_try_next(struct moving_slot *slot);
 
 static void step_database_on_tried(
