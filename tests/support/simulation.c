@@ -607,19 +607,23 @@ static bool sim_slot_has_two_writers(struct sim *sim, unsigned slot)
     return writers > 1;
 }
 
-/* Runs for every event, so the loop over all slots has no branch, and the compiler vectorizes it. */
+/* Runs for every event. A sanitizer would check each byte, and keep the compiler from vectorizing
+ * the loop. */
+__attribute__((no_sanitize("address", "undefined"), noinline)) static void sim_add_writer(
+    const struct slot_set *slots, struct slot_set *restrict taken, struct slot_set *restrict twice)
+{
+    for (size_t byte = 0; byte < sizeof(slots->bits); byte++) {
+        twice->bits[byte] |= taken->bits[byte] & slots->bits[byte];
+        taken->bits[byte] |= slots->bits[byte];
+    }
+}
+
 static bool sim_has_two_writers(struct sim *sim)
 {
     struct slot_set taken = { { 0 } }, twice = { { 0 } };
-    for (unsigned i = 0; i < sim->options.nodes; i++) {
-        if (!sim_takes_writes(sim, i))
-            continue;
-        const struct slot_set *slots = &sim->nodes[i].cluster->myself->slots;
-        for (size_t byte = 0; byte < sizeof(taken.bits); byte++) {
-            twice.bits[byte] |= taken.bits[byte] & slots->bits[byte];
-            taken.bits[byte] |= slots->bits[byte];
-        }
-    }
+    for (unsigned i = 0; i < sim->options.nodes; i++)
+        if (sim_takes_writes(sim, i))
+            sim_add_writer(&sim->nodes[i].cluster->myself->slots, &taken, &twice);
     static const struct slot_set none;
     if (memcmp(&twice, &none, sizeof(none)) == 0)
         return false;
