@@ -287,18 +287,19 @@ Test(console_backup, a_backup_that_has_finished_meanwhile_is_not_overwritten, CA
 /* That node is no successor of the primary, whose file may lack the keys that had moved. */
 Test(console_backup, begins_anew_when_a_new_node_gets_all_slots_of_a_shard, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct cluster *cluster = cluster_start_nodes(2, 0, "%s", at_once);
+    cluster_form_unevenly(cluster, 1);
     struct node *first = cluster->nodes[0], *slow = cluster->nodes[1];
     int port = node_port(slow), status;
-    cluster_fill(cluster, "key:", 1000);
+    node_expect(first, "OK", "SET {06S} value"); /* slot 0 */
     node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 600");
     pid_t pid = slotctl_start(
         scratch_path("backup.out"), scratch_printf("-p %d backup %s", port, scratch_path("b")));
     wait_until(20000, access(scratch_path("b/shard-A.rdb"), R_OK) == 0);
     struct node *added = cluster_add_node(cluster, NULL);
     cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(added)), 0, "%s", slotctl_output);
-    cr_assert_eq(slotctl("-p %d --yes reshard --from %d --to %d --slots 8192", port,
-                     node_port(first), node_port(added)),
+    cr_assert_eq(slotctl("-p %d --yes reshard --from %d --to %d --slots %d", port, node_port(first),
+                     node_port(added), CLUSTER_FEW_SLOTS),
         0, "%s", slotctl_output);
     node_expect(slow, "OK", "CONFIG SET repl-diskless-sync-delay 0");
     waitpid(pid, &status, 0);

@@ -226,7 +226,8 @@ Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target
 /* Nodes 0 and 1 are to be emptied, and the move from node 1 fails. */
 static struct cluster *empty_one_of_two(void)
 {
-    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct cluster *cluster = cluster_start_nodes(3, 0, "repl-diskless-sync-delay 0\n");
+    cluster_form_unevenly(cluster, 2);
     struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
     node_expect(second, "OK", "ACL SETUSER default -cluster|setslot");
     node_text(second, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
@@ -251,7 +252,7 @@ Test(console_interrupted, the_weight_of_an_emptied_node_does_not_apply_to_its_ne
     cr_expect(slotctl_printed("is in another shard now"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("is not empty"), "%s", slotctl_output);
-    wait_until(20000, cluster_owner_of_slot(cluster, SLOT_COUNT / 2) == cluster->nodes[0]);
+    wait_until(20000, cluster_owner_of_slot(cluster, CLUSTER_FEW_SLOTS) == cluster->nodes[0]);
 }
 
 Test(console_interrupted, resume_warns_if_a_node_with_weight_0_keeps_new_slots, VARIANT_TEST)

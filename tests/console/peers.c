@@ -345,7 +345,8 @@ Test(console_peers, keys_that_a_new_replica_deletes_are_reported, LONG_TEST)
 static void reshard_moves_all_databases(void)
 {
     enum { DATABASES = 4 };
-    cluster = cluster_start(2, 0, "cluster-databases %d\n", DATABASES);
+    cluster = cluster_start_nodes(2, 0, "cluster-databases %d\n", DATABASES);
+    cluster_form_unevenly(cluster, 0);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     for (int database = 0; database < DATABASES; database += 3) {
         node_expect(source, "OK", "SELECT %d", database);

@@ -98,12 +98,22 @@ void cluster_meet_node(struct cluster *cluster, struct node *node)
     wait_until(OK_LIMIT_MS, cluster_handshakes_are_done(cluster));
 }
 
-static void cluster_form_by_commands(struct cluster *cluster)
+/* large: the primary that gets nearly all slots, or -1 for equal shares. */
+static int cluster_first_slot(int primary, int primaries, int large)
+{
+    if (large < 0)
+        return primary * SLOT_COUNT / primaries;
+    return primary <= large ? primary * CLUSTER_FEW_SLOTS
+                            : SLOT_COUNT - (primaries - primary) * CLUSTER_FEW_SLOTS;
+}
+
+static void cluster_form_by_commands(struct cluster *cluster, int large)
 {
     int primaries = cluster->primaries;
     for (int i = 0; i < primaries; i++) {
         node_expect(cluster->nodes[i], "OK", "CLUSTER ADDSLOTSRANGE %d %d",
-            i * SLOT_COUNT / primaries, (i + 1) * SLOT_COUNT / primaries - 1);
+            cluster_first_slot(i, primaries, large),
+            cluster_first_slot(i + 1, primaries, large) - 1);
         node_expect(cluster->nodes[i], "OK", "CLUSTER SET-CONFIG-EPOCH %d", i + 1);
     }
     for (int i = 1; i < cluster->count; i++)
@@ -131,7 +141,7 @@ static void cluster_form_by_tool(struct cluster *cluster, const char *before, co
 void cluster_form(struct cluster *cluster, enum cluster_tool tool)
 {
     if (tool == CLUSTER_BY_COMMANDS)
-        cluster_form_by_commands(cluster);
+        cluster_form_by_commands(cluster, -1);
     else if (tool == CLUSTER_BY_REDIS_CLI)
         cluster_form_by_tool(cluster,
             scratch_printf("redis-cli --cluster create --cluster-yes --cluster-replicas %d",
@@ -141,6 +151,12 @@ void cluster_form(struct cluster *cluster, enum cluster_tool tool)
         cluster_form_by_tool(cluster,
             scratch_printf("'%s' create --yes --replicas %d", console_path(), cluster->replicas),
             "");
+    cluster_wait_ok(cluster, OK_LIMIT_MS);
+}
+
+void cluster_form_unevenly(struct cluster *cluster, int large)
+{
+    cluster_form_by_commands(cluster, large);
     cluster_wait_ok(cluster, OK_LIMIT_MS);
 }
 

@@ -31,6 +31,10 @@ struct cluster *cluster_start_nodes(int primaries, int replicas, const char *con
     __attribute__((format(printf, 3, 4)));
 /* Forms a cluster of nodes that don't know each other, and returns when it is healthy. */
 void cluster_form(struct cluster *cluster, enum cluster_tool tool);
+/* The same by commands, with CLUSTER_FEW_SLOTS for each primary but the one with index `large`.
+ * Emptying a primary key by key takes over a millisecond of CPU time per slot. */
+enum { CLUSTER_FEW_SLOTS = 20 };
+void cluster_form_unevenly(struct cluster *cluster, int large);
 /* Starts one more node, which the others don't know yet. program NULL: the server under test. */
 struct node *cluster_add_node(struct cluster *cluster, const char *program);
 /* Sends CLUSTER MEET to node 0, and returns when all nodes know the new one. */
