@@ -16,7 +16,7 @@ enum { BATCH_KEEP_GOING };
 
 struct batch {
     struct cli *cli;
-    const char *name; /* of the file */
+    const char *name; /* of the file; NULL: the lines come from none */
     unsigned line;
     bool keep_going;
     const char *stop; /* the kind of line that has ended the run even with keep_going; NULL: none */
@@ -108,7 +108,10 @@ static void batch_note_failure(struct batch *batch, int code)
 {
     struct cli *cli = batch->cli;
     char text[sizeof batch->error];
-    snprintf(text, sizeof text, "%.200s:%u: %.800s", batch->name, batch->line,
+    char place[220] = "";
+    if (batch->name != NULL)
+        snprintf(place, sizeof place, "%.200s:%u: ", batch->name, batch->line);
+    snprintf(text, sizeof text, "%s%.800s", place,
         cli->error[0] != '\0' ? cli->error
         : code == CLI_WARNING ? "the cluster has a warning"
                               : "the cluster has a problem");
@@ -173,9 +176,9 @@ static int batch_report(struct batch *batch)
         batch->failed, batch->run, batch->stop);
 }
 
-int batch_run_lines(struct cli *cli, const char *name, const json_t *lines)
+int batch_run_lines(struct cli *cli, const json_t *lines)
 {
-    struct batch batch = { .cli = cli, .name = name, .results = json_array() };
+    struct batch batch = { .cli = cli, .results = json_array() };
     bool in_file = cli->in_file;
     size_t i;
     json_t *line;

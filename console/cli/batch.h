@@ -4,8 +4,7 @@
 
 #include "console/cli/cli_command.h"
 
-/* Runs the lines, an array of strings, in order until one fails. Error messages use `name` as their
- * source. Returns the exit code. */
-int batch_run_lines(struct cli *cli, const char *name, const json_t *lines);
+/* Runs the lines, an array of strings, in order until one fails. Returns the exit code. */
+int batch_run_lines(struct cli *cli, const json_t *lines);
 
 #endif

@@ -230,7 +230,6 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
     struct operation_file *file = NULL;
     struct error error, warning;
-    char name[64];
     bool may_have_lost_keys = interrupted_may_have_lost_keys(entry, cli->model, &warning);
     int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model),
         moved = operation_about_find_moved(entry->about, lines, cli->model);
@@ -264,9 +263,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         operation_file_reverse(file);
     struct operation_file *outer = cli->file;
     cli->file = file;
-    snprintf(name, sizeof name, "operation %u", entry->number);
     cli->may_have_lost_keys = cli->move_failed = false;
-    code = batch_run_lines(cli, name, lines);
+    code = batch_run_lines(cli, lines);
     if (code == CLI_DONE && !back && !cli->options.dry_run &&
         json_object_size(json_object_get(entry->about, "empties")) > 0)
         resume_warn_of_refilled(cli, entry->about);
