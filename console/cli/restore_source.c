@@ -25,8 +25,7 @@ const char restore_source_aof_advice[] =
     "PORT --appendonly yes --cluster-enabled no; add --appenddirname and --appendfilename if the "
     "names differ. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb. If a cluster node "
     "running Redis 8.4 or later wrote the file, convert it with slotd instead: Redis would bring "
-    "back the keys of "
-    "slots that the node has given away";
+    "back the keys of slots that the node has given away";
 
 static struct restore_file *restore_source_add(
     struct restore_source *source, const char *folder, const char *name)

@@ -371,13 +371,11 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field resume_fields[] = {
-    { "operations",
-        "for each: number, state (running, interrupted, failed or cancelled), operation, summary, "
-        "text (the error), host and pid of the slotctl that ran it, started and changed (Unix time "
-        "in milliseconds), slots_done, slots_total, keys_done, the commands that continue or undo "
-        "it, lacks_password if they have SECRET in place of one, and the slots and nodes that it "
-        "uses "
-        "and changes" },
+    { "operations", "for each: number, state (running, interrupted, failed or cancelled), "
+                    "operation, summary, text (the error), host and pid of the slotctl that ran "
+                    "it, started and changed (Unix time in milliseconds), slots_done, slots_total, "
+                    "keys_done, the commands that continue or undo it, lacks_password if they have "
+                    "SECRET in place of one, and the slots and nodes that it uses and changes" },
     { "commands", "with NUMBER: number of commands that were run" },
     { "failed", "number of commands that failed" },
     { "results",

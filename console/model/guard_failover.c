@@ -36,9 +36,8 @@ bool guard_check_skipped(const struct model *model, int replica, struct error *e
         !replica_json_is_only_copy(model, replica))
         return error_set(error,
             "%s lacks %s of its primary, which has rejected replicated commands and may have "
-            "missed their "
-            "deletion. Save the keys of both nodes, and then run slotctl failover %s with "
-            "--accept-loss",
+            "missed their deletion. Save the keys of both nodes, and then run slotctl failover %s "
+            "with --accept-loss",
             finding_node_name(model, replica).text,
             format_keys(&keys, model_missing_keys(model, node)),
             finding_node_name(model, replica).text);

@@ -268,10 +268,9 @@ struct finding_text recovery_describe_alternative(
                  "start it before the takeover";
     } else if (recovery->file_may_be_newer) {
         format = "don't start %s before the takeover, unless it has saved its data since the "
-                 "replica was "
-                 "disconnected, and wasn't restarted in between: then back up the replica's keys, "
-                 "and start it instead (with "
-                 "appendonly yes if it was writing a complete append-only file)";
+                 "replica was disconnected, and wasn't restarted in between: then back up the "
+                 "replica's keys, and start it instead (with appendonly yes if it was writing a "
+                 "complete append-only file)";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "don't start %s before the takeover, unless it was writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";

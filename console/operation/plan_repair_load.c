@@ -104,8 +104,7 @@ bool plan_repair_hot_slot(const struct repair *repair)
     plan_repair_give_slots(repair, index, &slots, count, plan_repair_ops);
     plan_note(repair->plan,
         "slot %u stays on %s, which will carry less load from other slots. Keys with the same "
-        "{tag} share a "
-        "slot: more tags would spread them",
+        "{tag} share a slot: more tags would spread them",
         hot, repair->finding->name);
     return plan_check_moves(repair->plan, repair->model, repair->error);
 }
