@@ -1,6 +1,7 @@
 /* The plans that repair what the console has found. No node runs: tests/console/fix.c repairs
  * real clusters. */
 #include "console/model/findings.h"
+#include "console/model/guard.h"
 
 #include "console/client/client.h"
 #include "console/model/build.h"
@@ -351,6 +352,30 @@ Test(console_repairs, a_forgotten_primary_that_is_down_is_replaced_without_a_vot
         cr_expect_eq(lost->repair, gone == 2 ? REPAIR_FAILOVER : REPAIR_NONE, "%s", lost->advice);
         view->line_count += gone;
     }
+}
+
+/* A replica asks only the primaries that it knows for their votes. */
+Test(console_repairs, a_primary_that_the_replicas_have_forgotten_gives_no_vote)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_set_saving(model, 7001, "", "no");
+    forget(1, 0x18);
+    fake_cluster_silence(model, 7001);
+    const struct finding *lost = fake_cluster_finding(model, "slots-not-served");
+    cr_expect_not_null(strstr(lost->advice, "take over"), "%s", lost->advice);
+    cr_expect_eq(lost->repair, REPAIR_FAILOVER, "%s", lost->advice);
+}
+
+Test(console_repairs, valkey_is_not_restarted_if_its_keys_in_other_slots_are_unknown)
+{
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_say(model, 7002, "server_name:valkey\r\nvalkey_version:9.1.0\r\n");
+    int node = fake_cluster_find(model, 7002);
+    cr_expect(guard_check_strays(model, node, node, &error), "%s", error.text);
+    model->nodes[node]->strays_unknown = true;
+    cr_assert_not(guard_check_strays(model, node, node, &error));
+    cr_expect_not_null(strstr(error.text, "can't be counted"), "%s", error.text);
 }
 
 /* 7001 refuses our connections. Its replicas give it these flags, and have been disconnected since
