@@ -13,6 +13,7 @@ enum {
     MOVE_KEYS_MAX = 10000, /* of one MIGRATE, or one list */
 };
 
+struct move_listing;
 struct moving_slot;
 
 /* The keys of a MIGRATE while they are being measured, see step_move_batch.c. */
@@ -42,19 +43,22 @@ struct moving_slot {
     unsigned untried;       /* databases that the target has yet to select, before the slot opens */
     bool wrong_database;    /* the source didn't take the last SELECT */
 
-    struct bytes *argv;     /* owned: the MIGRATE that waits or runs; NULL: none */
-    bool listed;            /* argv isn't a MIGRATE, but has all keys of the slot */
-    size_t compared;        /* keys of it that were looked at after it has failed */
-    unsigned arrived;       /* how many of them that MIGRATE has moved all the same */
-    bool differs;           /* one has another value, so all keys of the slot are compared next */
-    unsigned conflicts;     /* how many of them the target has refused, or has with other values */
-    struct buffer conflict; /* owned: their names */
-    struct buffer value;    /* owned: of the key that is compared, as the source has it */
-    const char *listing;    /* the command with which its contents are being compared */
-    char failure[400];      /* why the last MIGRATE failed for good */
-    bool closed;            /* the slot failed, but isn't open */
-    size_t argc, keys;      /* of that MIGRATE: arguments, and keys among them */
-    unsigned wanted;        /* keys that were requested for it */
+    struct bytes *argv;  /* owned: the MIGRATE that waits or runs; NULL: none */
+    bool listed;         /* argv isn't a MIGRATE, but has all keys of the slot */
+    size_t compared;     /* keys of it that were looked at after it has failed */
+    unsigned arrived;    /* how many of them that MIGRATE has moved all the same */
+    bool differs;        /* one has another value, so all keys of the slot are compared next */
+    unsigned conflicts;  /* how many of them the target has refused, or has with other values */
+    unsigned unresolved; /* keys with other values, in all databases, that may not be overwritten */
+    bool differs_outside_0; /* some of them are in another database than 0 */
+    struct buffer conflict; /* owned: the first names of these, or of a refused key */
+    struct buffer value;    /* owned: of the key that is compared, as the target has it */
+    int64_t lifetime;       /* the same for its time to live, in milliseconds */
+    const struct move_listing *listing; /* with which its contents are being compared */
+    char failure[400];                  /* why the last MIGRATE failed for good */
+    bool closed;                        /* the slot failed, but isn't open */
+    size_t argc, keys;                  /* of that MIGRATE: arguments, and keys among them */
+    unsigned wanted;                    /* keys that were requested for it */
     struct move_batch batch;
     bool last_keys;        /* it has all keys that were left */
     bool migrating;        /* it runs */
@@ -400,6 +404,8 @@ void step_move_conflict(struct moving_slot *slot);
 /* Finds out which keys of slot->argv have moved, a MIGRATE that the target has refused with this
  * error. Then the slot fails. */
 void step_move_refused(struct moving_slot *slot, const char *error);
+/* Fails the slot because of its unresolved keys. */
+void step_move_end_with_conflicts(struct moving_slot *slot);
 /* At the end of the step: says how many keys had other values, if not all of them were named. */
 void step_move_log_conflicts(struct operation *operation);
 
@@ -439,8 +445,8 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
 void step_move_slot_select(struct moving_slot *slot, int node);
 /* Calls step_move_slot_begin, unless the target refuses a SELECT that MIGRATE would send. */
 void step_database_begin_slot(struct moving_slot *slot);
-/* The source has no more keys of the slot in this database: continues with the next one, or closes
- * the slot. */
+/* No more keys of the slot can move from this database. Continues with the next one; after the
+ * last, closes the slot, or fails it if keys are unresolved. */
 void step_move_next_database(struct moving_slot *slot);
 
 /* --- step_move_slot.c --- */

@@ -8,8 +8,8 @@
  *
  * If they differ, only the user can say which value is right. If the user has allowed overwriting
  * the target's values, these keys are named, and the MIGRATE is sent again with REPLACE. If not,
- * all keys of the slot are compared, so that the user knows what would be overwritten, and the move
- * ends.
+ * all keys of the slot are compared, so that the user knows what would be overwritten. The move
+ * goes on with the slot's other databases, which may have such keys too, and then ends.
  *
  * If the target has refused keys for another reason, the move ends, too. The error names no key,
  * but the refused ones are those that the source still has. */
@@ -28,6 +28,14 @@ enum {
     NAMES_LOGGED = 200,
     NAME_SHOWN_BYTES = 40,
     NAME_LOGGED_BYTES = 120,
+    LISTING_WORDS = 5,
+    EXPIRY_SLACK_MS = 60000, /* MIGRATE sends a relative time, which the target may apply late */
+};
+
+/* How to read the contents of a value. */
+struct move_listing {
+    const char *words[LISTING_WORDS]; /* see step_conflict_ask_words */
+    size_t width; /* of the entries that have to be sorted; 0: the order is part of the value */
 };
 
 static void step_conflict_compare_next(struct moving_slot *slot);
@@ -59,16 +67,20 @@ static void step_conflict_name_key(struct moving_slot *slot)
     struct step_move *move = operation->move;
     struct bytes key = step_conflict_key(slot);
     struct buffer name = { 0 };
-    if (slot->conflicts++ < NAMES_SHOWN) {
-        buffer_append_text(&slot->conflict, slot->conflicts > 1 ? ", " : "");
+    struct format text;
+    const char *database = format_in_database(&text, slot->database);
+    slot->conflicts++;
+    slot->differs_outside_0 |= slot->database != 0;
+    if (!operation->plan.replace && slot->unresolved++ < NAMES_SHOWN) {
+        buffer_append_text(&slot->conflict, slot->unresolved > 1 ? ", " : "");
         step_conflict_write_name(key, NAME_SHOWN_BYTES, &slot->conflict);
+        buffer_append_text(&slot->conflict, database);
     }
     if (move->conflicts++ >= NAMES_LOGGED)
         return;
     step_conflict_write_name(key, NAME_LOGGED_BYTES, &name);
     step_log(operation, "slot %u: %s has a different value for %.*s%s%s", slot->number,
-        step_node_name(operation, move->target), (int)name.len, name.data,
-        format_in_database(&(struct format){ "" }, slot->database),
+        step_node_name(operation, move->target), (int)name.len, name.data, database,
         operation->plan.replace ? ", which will be overwritten" : "");
     buffer_free(&name);
     if (move->conflicts == NAMES_LOGGED)
@@ -84,20 +96,22 @@ void step_move_log_conflicts(struct operation *operation)
 }
 
 /* The plan of a repair may be a reshard, but `fix` has no --replace. */
-static const char *step_conflict_option(const struct plan *plan)
+static void step_conflict_write_option(const struct moving_slot *slot, char *text, size_t size)
 {
+    const struct plan *plan = &slot->operation->plan;
     if (plan->finding[0] == '\0')
-        return "reshard with --replace";
-    return plan->eviction == PLAN_EVICTION_ACCEPTED ? "--accept-loss evictions,SLOTS"
-                                                    : "--accept-loss SLOTS";
+        text_print(text, size, "reshard with --range %u --replace", slot->number);
+    else
+        text_print(text, size, "--accept-loss %s%u",
+            plan->eviction == PLAN_EVICTION_ACCEPTED ? "evictions," : "", slot->number);
 }
 
-static void step_conflict_end(struct moving_slot *slot)
+void step_move_end_with_conflicts(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    char text[sizeof slot->failure], more[40] = "", keep[260] = "", select[40] = "";
-    if (slot->database != 0)
-        text_print(select, sizeof select, "SELECT %u, then ", slot->database);
+    const char *select = slot->differs_outside_0 ? "SELECT its database, then " : "";
+    char text[sizeof slot->failure], more[40] = "", keep[260] = "", option[48];
+    step_conflict_write_option(slot, option, sizeof option);
     if (slot->source_imports)
         text_print(keep, sizeof keep,
             ", although they are the ones that clients use. To keep them, run CLUSTER SETSLOT %u "
@@ -110,12 +124,11 @@ static void step_conflict_end(struct moving_slot *slot)
             "the one on %s, %sDEL the key on %s",
             step_node_name(operation, operation->move->target), select,
             step_node_name(operation, operation->move->source));
-    if (slot->conflicts > NAMES_SHOWN)
-        snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    text_print(text, sizeof text, "%s has different values for %.*s%s%s; %s overwrites them%s",
+    if (slot->unresolved > NAMES_SHOWN)
+        snprintf(more, sizeof more, " and %u more", slot->unresolved - NAMES_SHOWN);
+    text_print(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more, format_in_database(&(struct format){ "" }, slot->database),
-        step_conflict_option(&operation->plan), keep);
+        slot->conflict.data, more, option, keep);
     step_move_slot_give_up(slot, text);
 }
 
@@ -136,19 +149,30 @@ static void step_conflict_decide(struct moving_slot *slot)
     else if (continues)
         step_move_slot_continue(slot);
     else
-        step_conflict_end(slot);
+        step_move_next_database(slot);
 }
 
 /* --- comparing --- */
 
-/* Sends a command with the key, which the node serves although the slot is open. */
+/* Sends a command with the key, which the node serves although the slot is open. words: the command
+ * and the arguments after the key, ending with NULL. */
+static void step_conflict_ask_words(
+    struct moving_slot *slot, int node, const char *const *words, step_on_reply *on_reply)
+{
+    struct bytes asking = BYTES("ASKING"),
+                 argv[LISTING_WORDS] = { bytes_of(words[0]), step_conflict_key(slot) };
+    size_t argc = 2;
+    for (; words[argc - 1] != NULL; argc++)
+        argv[argc] = bytes_of(words[argc - 1]);
+    step_move_slot_select(slot, node);
+    step_move_slot_ask(slot, node, step_ignore_reply, &asking, 1);
+    step_move_slot_ask(slot, node, on_reply, argv, argc);
+}
+
 static void step_conflict_ask(
     struct moving_slot *slot, int node, const char *command, step_on_reply *on_reply)
 {
-    struct bytes asking = BYTES("ASKING"), argv[] = { bytes_of(command), step_conflict_key(slot) };
-    step_move_slot_select(slot, node);
-    step_move_slot_ask(slot, node, step_ignore_reply, &asking, 1);
-    step_move_slot_ask(slot, node, on_reply, argv, 2);
+    step_conflict_ask_words(slot, node, (const char *[]){ command, NULL }, on_reply);
 }
 
 static void step_conflict_on_deleted(
@@ -222,22 +246,73 @@ static void step_conflict_take_result(struct moving_slot *slot, bool is_gone, bo
     step_conflict_compare_next(slot);
 }
 
-/* The order of a set or hash in a payload differs between nodes, and so may its encoding. Returns
- * the command that lists the contents; NULL for other types. The expiries of fields aren't
- * compared, nor is that of the key. */
-static const char *step_conflict_choose_listing(struct bytes payload)
+/* The reply to PTTL in milliseconds, INT64_MAX if the key doesn't expire, or -1 if it is gone. Ends
+ * the slot, and returns false, if there is no such reply. */
+static bool step_conflict_read_lifetime(
+    struct moving_slot *slot, int node, const redisReply *reply, const char *error, int64_t *ms)
 {
+    bool is_gone = reply != NULL && reply_error_is(reply, "ASK");
+    if (!is_gone && (reply == NULL || reply->type != REDIS_REPLY_INTEGER)) {
+        step_move_slot_failed(slot, node, "PTTL", error);
+        return false;
+    }
+    *ms = is_gone || reply->integer < -1 ? -1 : reply->integer == -1 ? INT64_MAX : reply->integer;
+    return true;
+}
+
+/* Copies with equal contents differ if the one that would be dropped expires much later. */
+static void step_conflict_on_source_lifetime(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    int64_t ms;
+    if (!step_conflict_read_lifetime(slot, node, reply, error, &ms))
+        return;
+    int64_t kept = slot->source_imports ? slot->lifetime : ms,
+            dropped = slot->source_imports ? ms : slot->lifetime;
+    step_conflict_take_result(slot, ms < 0, ms >= 0 && dropped - EXPIRY_SLACK_MS <= kept);
+}
+
+static void step_conflict_on_target_lifetime(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    if (step_conflict_read_lifetime(slot, node, reply, error, &slot->lifetime))
+        step_conflict_ask(slot, operation->move->source, "PTTL", step_conflict_on_source_lifetime);
+}
+
+static void step_conflict_take_contents(struct moving_slot *slot, bool is_gone, bool same)
+{
+    if (same)
+        step_conflict_ask(
+            slot, slot->operation->move->target, "PTTL", step_conflict_on_target_lifetime);
+    else
+        step_conflict_take_result(slot, is_gone, false);
+}
+
+/* The encoding of a collection in a payload can differ between nodes, and so can the order of a set
+ * or hash. NULL: the payload is of another type. The expiries of fields aren't compared. */
+static const struct move_listing *step_conflict_choose_listing(struct bytes payload)
+{
+    static const struct move_listing set = { { "SMEMBERS" }, 1 }, hash = { { "HGETALL" }, 2 },
+                                     list = { { "LRANGE", "0", "-1" }, 0 },
+                                     zset = { { "ZRANGE", "0", "-1", "WITHSCORES" }, 0 };
     switch (payload.len > 0 ? (uint8_t)payload.data[0] : RDB_TYPE_STRING) {
     case RDB_TYPE_SET:
     case RDB_TYPE_SET_INTSET:
     case RDB_TYPE_SET_LISTPACK:
-        return "SMEMBERS";
+        return &set;
     case RDB_TYPE_HASH:
     case RDB_TYPE_HASH_LISTPACK:
     case RDB_TYPE_HASH_VALKEY:
     case RDB_TYPE_HASH_EXPIRIES:
     case RDB_TYPE_HASH_LISTPACK_EXPIRIES:
-        return "HGETALL";
+        return &hash;
+    case RDB_TYPE_LIST_QUICKLIST_2:
+        return &list;
+    case RDB_TYPE_ZSET_2:
+    case RDB_TYPE_ZSET_LISTPACK:
+        return &zset;
     default:
         return NULL;
     }
@@ -248,16 +323,17 @@ static int step_conflict_compare_members(const void *a, const void *b)
     return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
 }
 
-/* Writes the reply to that command, sorted by member or field. False: it isn't such a list. */
+/* Writes the reply to that command in a form that can be compared. False: it isn't such a list. */
 static bool step_conflict_write_sorted(
-    const redisReply *reply, const char *listing, struct buffer *out)
+    const redisReply *reply, const struct move_listing *listing, struct buffer *out)
 {
-    size_t width = strcmp(listing, "HGETALL") == 0 ? 2 : 1;
-    bool is_list = reply != NULL && reply->elements > 0 && reply->elements % width == 0;
+    size_t width = listing->width;
+    bool is_list =
+        reply != NULL && reply->elements > 0 && (width == 0 || reply->elements % width == 0);
     struct bytes *texts = is_list ? memory_alloc(reply->elements * sizeof *texts) : NULL;
     for (size_t i = 0; is_list && i < reply->elements; i++)
         is_list = reply_text(reply->element[i], &texts[i]);
-    if (is_list)
+    if (is_list && width > 0)
         qsort(texts, reply->elements / width, width * sizeof *texts, step_conflict_compare_members);
     for (size_t i = 0; is_list && i < reply->elements; i++) {
         buffer_append(out, &texts[i].len, sizeof texts[i].len);
@@ -275,7 +351,7 @@ static void step_conflict_on_source_members(
     bool same = step_conflict_write_sorted(reply, slot->listing, &members) &&
                 bytes_equal(buffer_bytes(&members), buffer_bytes(&slot->value));
     buffer_free(&members);
-    step_conflict_take_result(slot, reply != NULL && reply_error_is(reply, "ASK"), same);
+    step_conflict_take_contents(slot, reply != NULL && reply_error_is(reply, "ASK"), same);
 }
 
 static void step_conflict_on_target_members(
@@ -284,8 +360,8 @@ static void step_conflict_on_target_members(
     struct moving_slot *slot = context;
     slot->value.len = 0;
     if (step_conflict_write_sorted(reply, slot->listing, &slot->value))
-        step_conflict_ask(
-            slot, operation->move->source, slot->listing, step_conflict_on_source_members);
+        step_conflict_ask_words(
+            slot, operation->move->source, slot->listing->words, step_conflict_on_source_members);
     else
         step_conflict_take_result(slot, false, false);
 }
@@ -306,11 +382,11 @@ static void step_conflict_on_source_value(
                  its = step_conflict_cut_tail(buffer_bytes(&slot->value));
     bool same = bytes_equal(own, its);
     slot->listing = step_conflict_choose_listing(own);
-    if (!same && slot->listing != NULL && step_conflict_choose_listing(its) != NULL)
-        step_conflict_ask(
-            slot, operation->move->target, slot->listing, step_conflict_on_target_members);
+    if (!same && slot->listing != NULL && step_conflict_choose_listing(its) == slot->listing)
+        step_conflict_ask_words(
+            slot, operation->move->target, slot->listing->words, step_conflict_on_target_members);
     else
-        step_conflict_take_result(slot, false, same);
+        step_conflict_take_contents(slot, false, same);
 }
 
 static void step_conflict_on_target_value(
@@ -344,7 +420,6 @@ void step_move_conflict(struct moving_slot *slot)
     slot->arrived = 0;
     slot->listed = slot->differs = false;
     slot->conflicts = 0;
-    slot->conflict.len = 0;
     step_conflict_compare_next(slot);
 }
 

@@ -88,11 +88,19 @@ static unsigned step_database_find(struct bytes info, unsigned last)
     return next;
 }
 
+static void step_database_end(struct moving_slot *slot)
+{
+    if (slot->unresolved > 0)
+        step_move_end_with_conflicts(slot);
+    else
+        step_move_slot_close(slot);
+}
+
 static void step_database_continue(struct moving_slot *slot)
 {
     slot->database = step_database_find(buffer_bytes(&slot->keyspace), slot->database);
     if (slot->database == 0) {
-        step_move_slot_close(slot);
+        step_database_end(slot);
         return;
     }
     slot->operation->move->selects = true;
@@ -133,5 +141,5 @@ void step_move_next_database(struct moving_slot *slot)
         step_ask(slot->operation, source, STEP_TRIES, LIMIT_MS, step_database_on_keyspace, slot,
             argv, 2);
     else
-        step_move_slot_close(slot);
+        step_database_end(slot);
 }

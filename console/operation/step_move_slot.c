@@ -455,6 +455,7 @@ static void step_slot_queue_migrate(struct moving_slot *slot, const redisReply *
     argv[argc++] = BYTES("KEYS");
     for (size_t i = 0; i < keys->elements; i++)
         argv[argc++] = (struct bytes){ keys->element[i]->str, keys->element[i]->len };
+    step_slot_free_batch(slot); /* the keys of another database that were compared */
     slot->argv = step_copy_arguments(argv, argc);
     slot->argc = argc;
     slot->keys = keys->elements;

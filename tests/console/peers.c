@@ -521,20 +521,23 @@ Test(console_peers, large_keys_return_to_their_owner_a_few_at_a_time, LONG_TEST)
     move_large_keys(true);
 }
 
-Test(console_peers, a_conflict_names_its_database, VARIANT_TEST)
+Test(console_peers, the_conflicts_of_all_databases_are_named, VARIANT_TEST)
 {
     cluster = cluster_start(2, 0, "cluster-databases 4\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {06S}first old");
     node_expect(source, "OK", "SELECT 3");
     node_expect(source, "OK", "SET {06S}key old");
     node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", "SET {06S}first new");
     node_expect(target, "OK", "SELECT 3");
     node_expect(target, "OK", "ASKING");
     node_expect(target, "OK", "SET {06S}key new");
     cr_expect_eq(slotctl("-p %d --yes fix", node_port(source)), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("values for \"{06S}key\" in database 3") &&
-                  slotctl_printed("SELECT 3, then DEL"),
+    cr_expect(slotctl_printed("values for \"{06S}first\", \"{06S}key\" in database 3") &&
+                  slotctl_printed("SELECT its database, then DEL"),
         "%s", slotctl_output);
 }
 
