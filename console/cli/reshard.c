@@ -24,6 +24,11 @@ static bool reshard_read_slots(struct cli *cli, const char *const *values,
         cli_fail(cli, CLI_USAGE, "reshard needs either --slots N or --range FIRST-LAST[,...]");
         return false;
     }
+    if (values[RESHARD_SLOTS] != NULL && values[RESHARD_REPLACE] != NULL) {
+        cli_fail(
+            cli, CLI_USAGE, "--replace needs --range: the slots whose keys may be overwritten");
+        return false;
+    }
     if (values[RESHARD_SLOTS] != NULL) {
         if (!cli_read_number(cli, "--slots", values[RESHARD_SLOTS], 1, SLOT_COUNT, &slots))
             return false;
@@ -113,7 +118,8 @@ const struct cli_command reshard_command = {
         [RESHARD_TO] = { "--to", "NODE", "node that receives the slots" },
         [RESHARD_SLOTS] = { "--slots", "N", "number of slots to move" },
         [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200", .is_list = true },
-        [RESHARD_REPLACE] = { "--replace", NULL, "overwrite keys that the target already has" },
+        [RESHARD_REPLACE] = { "--replace", NULL,
+            "with --range, overwrite keys that the target already has" },
         [RESHARD_ACCEPT_LOSS] = { "--accept-loss", NULL,
             "with --yes, move slots even if the target has to evict keys" } },
     .examples = { { "slotctl -p 7001 reshard --to 7003 --slots 1000",

@@ -186,7 +186,7 @@ struct plan_reshard_request {
     /* Which slots: either this many, or these. Slots that `to` already has are left out. */
     unsigned slots;
     const struct slot_set *ranges; /* NULL: not given */
-    bool replace;                  /* see struct plan */
+    bool replace;                  /* see struct plan; needs ranges */
     bool accepts_loss;             /* of keys at the lost target of an open slot */
 };
 /* Moves slots to one primary. Open slots whose move has to be finished at `to` are always added. A

@@ -78,10 +78,11 @@ static const struct {
     bool (*make)(const struct repair *repair);
     bool needs_keys; /* see plan_repair_needs_keys */
     bool agrees;     /* the cluster changes, so all nodes must agree at the end */
+    bool by_slot;    /* it can be applied to some of the finding's slots */
 } plan_repairs[] = {
-    [REPAIR_FINISH_MOVE] = { plan_repair_finish_move, true, true },
+    [REPAIR_FINISH_MOVE] = { plan_repair_finish_move, true, true, true },
     [REPAIR_ASSIGN_SLOTS] = { plan_repair_assign, true, true },
-    [REPAIR_MOVE_KEYS] = { plan_repair_move_keys, true, true },
+    [REPAIR_MOVE_KEYS] = { plan_repair_move_keys, true, true, true },
     [REPAIR_REVEAL_KEYS] = { plan_repair_reveal_keys, true, false },
     [REPAIR_SECOND_OWNER] = { plan_repair_second_owner, true, false },
     [REPAIR_FAILOVER] = { plan_repair_failover, true, true },
@@ -140,6 +141,16 @@ bool plan_repair(const struct model *model, const struct finding *finding,
 {
     struct repair repair = { model, finding, accepted != NULL ? *accepted : plan_repair_no_loss,
         false, plan, error };
+    struct finding part;
+    struct slot_set slots;
+    if (plan_repairs[finding->repair].by_slot && repair.accepted.slots != NULL &&
+        slot_set_overlaps(finding->slots, repair.accepted.slots)) {
+        slots = *finding->slots; /* the others are left to a repair that overwrites nothing */
+        slot_set_intersect(&slots, repair.accepted.slots);
+        part = *finding;
+        part.slots = &slots;
+        repair.finding = &part;
+    }
     return plan_repair_make(&repair);
 }
 

@@ -111,7 +111,7 @@ static void plan_reshard_choose_resumed(struct reshard *reshard)
     const struct plan_reshard_request *request = reshard->request;
     struct error ignored;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        if (request->replace && request->ranges != NULL && !slot_set_has(request->ranges, s))
+        if (request->replace && !slot_set_has(request->ranges, s))
             continue;
         int source = plan_reshard_source_of(reshard->model, reshard->to, s);
         if (open_slots_target(reshard->model, s) == reshard->to && source != MODEL_NOBODY &&

@@ -259,12 +259,14 @@ Test(console_change, killed_reshard_continues, LONG_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
-/* Their DUMP payloads differ: the order of a hash table depends on the node. */
-static void equal_sets_and_hashes_are_no_conflict(void)
+/* Their DUMP payloads differ: the order of a hash table depends on the node, and the encoding on
+ * the history and the directives. */
+static void equal_collections_are_no_conflict(void)
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", "");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(target, "OK", "CONFIG SET zset-max-listpack-entries 500 list-max-listpack-size 7");
     for (int i = 0; i < 400; i++) {
         struct node *node = i < 200 ? source : target;
         int n = i < 200 ? i : 399 - i;
@@ -272,6 +274,10 @@ static void equal_sets_and_hashes_are_no_conflict(void)
         node_expect(node, "1", "SADD {06S}set member-%d", n);
         node_expect(node, "OK", "ASKING");
         node_expect(node, "1", "HSET {06S}hash %d %d", n, n + (i == 200));
+        node_expect(node, "OK", "ASKING");
+        node_expect(node, "1", "ZADD {06S}zset %d.5 member-%d", n, n);
+        node_expect(node, "OK", "ASKING");
+        node_expect(node, "*", "%s {06S}list %d", i < 200 ? "RPUSH" : "LPUSH", n);
     }
     const char *reshard =
         scratch_printf("-p %d reshard --to %s --range 0 --yes", node_port(source), node_id(target));
@@ -281,7 +287,41 @@ static void equal_sets_and_hashes_are_no_conflict(void)
     cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
 }
 
-TEST_BOTH(console_change, equal_sets_and_hashes_are_no_conflict, CASE_TEST)
+TEST_BOTH(console_change, equal_collections_are_no_conflict, CASE_TEST)
+
+static void set_on_both(
+    struct node *source, struct node *target, const char *key, const char *own, const char *its)
+{
+    node_expect(source, "OK", scratch_printf("SET %s %s", key, own));
+    node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot_of_key(bytes_of(key)),
+        node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot_of_key(bytes_of(key)),
+        node_id(target));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", scratch_printf("SET %s %s", key, its));
+}
+
+/* The keys are in slots 0, 3300 and 7365. */
+Test(console_change, fix_overwrites_only_the_slots_that_are_accepted, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    set_on_both(source, target, "06S", "old", "new");
+    set_on_both(source, target, "b", "same EX 1000", "same");
+    set_on_both(source, target, "c", "same", "same EX 1000");
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --slots 1 --replace", port, node_port(target)), 2,
+        "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes fix slots-open --accept-loss 0", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("\"b\"; --accept-loss 3300 overwrites them"), "%s", slotctl_output);
+    node_expect(target, "old", "GET 06S");
+    node_expect(source, "1", "DEL b");
+    cr_expect_eq(slotctl("-p %d --yes fix slots-open", port), 0, "%s", slotctl_output);
+    node_expect(target, "-1", "TTL b");
+    node_expect(target, "-1", "TTL c");
+}
 
 Test(console_change, existing_keys_are_overwritten_only_with_replace)
 {
@@ -313,7 +353,8 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
     cr_expect(slotctl_printed("open"), "%s", slotctl_output);
     cr_expect(slotctl_printed("fix slots-open"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix slots-open --yes", cluster_first_port(cluster)), 1);
-    cr_expect(slotctl_printed("--accept-loss SLOTS overwrites them"), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("--accept-loss %u overwrites them", slot)), "%s",
+        slotctl_output);
     node_expect(source, "source", "GET {x}:key");
     cr_expect_eq(slotctl("-p %d reshard --to %s --range %u --replace --yes",
                      cluster_first_port(cluster), node_id(target), slot),
