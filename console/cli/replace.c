@@ -268,6 +268,8 @@ static int replace_check(struct replacement *replacement)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
     if (!guard_permits(cli->model, &request, &error) ||
         !guard_check_followers(cli->model, request.node, &error) ||
+        !guard_check_keepers(cli->model, request.node,
+            model_find_address(cli->model, &replacement->address), &error) ||
         !guard_check_comparable(cli->model, request.node, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {

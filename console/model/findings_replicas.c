@@ -95,6 +95,10 @@ static const struct {
     { "timed out", ", which it can't reach", "check the firewall between them" },
     { "o route", ", which it can't reach", "check the network between them" },
     { "unreachable", ", which it can't reach", "check the network between them" },
+    { "which slotd does not support", "",
+        "it can't catch up, and a failover would lose all later writes: use slotctl replace with "
+        "an "
+        "empty node that runs the same server as its primary" },
     { "their versions differ", ", whose data format it may not support", findings_format_advice },
 };
 
@@ -358,6 +362,14 @@ static void findings_find_surplus(
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
         if (model_misplaced_keys(model, model->nodes[i]) > 0)
             findings_advise_on_misplaced(finding, model, i);
+        else if (model_keeps_skipped_writes(model, model->nodes[i]) &&
+                 (model_node_has_skipped_writes(model->nodes[i]) ||
+                     model_missing_keys(model, model->nodes[i]) > 0))
+            finding_advise(finding,
+                "%s, and do the same on the primary: each may have writes that the other lacks, "
+                "and their logs show the rejected commands. To keep the primary's data, run CONFIG "
+                "RESETSTAT on it; to keep the replica's, run slotctl failover %s --accept-loss",
+                recovery_backup_describe_memory(model, i).text, finding_node_name(model, i).text);
         else if (model_node_has_skipped_writes(model->nodes[i]))
             finding_advise(finding,
                 "%s: it has rejected a replicated command, so these may be keys that clients have "

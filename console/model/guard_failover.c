@@ -27,11 +27,23 @@ static bool guard_check_json(
         node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
 }
 
+bool guard_check_keepers(const struct model *model, int primary, int successor, struct error *error)
+{
+    int keeper = model_find_better_keeper(model, primary, successor);
+    return keeper == MODEL_NOBODY ||
+           error_set(error,
+               "%s, and nothing would show that after a failover to another node. slotctl check "
+               "shows how to keep them",
+               recovery_describe_surplus(model, keeper).text);
+}
+
 /* Having more keys than its primary is no exception, because it may have skipped deletions. */
 bool guard_check_skipped(const struct model *model, int replica, struct error *error)
 {
     const struct model_node *node = model->nodes[replica];
     struct format keys;
+    if (!guard_check_keepers(model, guard_primary_of(model, replica), replica, error))
+        return false;
     if (model_keeps_skipped_writes(model, node) && model_missing_keys(model, node) > 0 &&
         !replica_json_is_only_copy(model, replica))
         return error_set(error,

@@ -203,13 +203,50 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
     return model_missing_between(&replica->figures, &primary->figures);
 }
 
-/* A full sync clears a replica's second replication ID. */
+enum model_keeper {
+    MODEL_KEEPS_NOTHING,
+    MODEL_KEEPS_BY_VERSION, /* it reads more than its primary, but may have copied its data */
+    MODEL_KEEPS_BY_HISTORY, /* it has had no full sync since the failover */
+};
+
+/* A full sync clears a replica's second replication ID, but so does a restart. */
+static enum model_keeper model_rank_keeper(
+    const struct model *model, const struct model_node *replica)
+{
+    int index = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    const struct model_figures *own = &replica->figures;
+    if (primary == NULL || primary->contact != MODEL_ANSWERED ||
+        !model_node_has_skipped_writes(primary) || replica->contact != MODEL_ANSWERED ||
+        own->keys <= 0 || own->loading)
+        return MODEL_KEEPS_NOTHING;
+    if (own->second_offset > 0 || primary->figures.full_syncs == 0)
+        return MODEL_KEEPS_BY_HISTORY;
+    return model_node_has_skipped_writes(replica) || model_node_reads_all(primary, replica)
+               ? MODEL_KEEPS_NOTHING
+               : MODEL_KEEPS_BY_VERSION;
+}
+
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica)
 {
-    const struct model_node *primary = model_primary_to_compare(model, replica);
-    return primary != NULL && model_node_has_skipped_writes(primary) &&
-           !model_node_has_skipped_writes(replica) &&
-           (!model_node_reads_all(primary, replica) || replica->figures.second_offset > 0);
+    return model_rank_keeper(model, replica) != MODEL_KEEPS_NOTHING;
+}
+
+int model_find_better_keeper(const struct model *model, int primary, int successor)
+{
+    int best = MODEL_NOBODY;
+    enum model_keeper highest = successor != MODEL_NOBODY
+                                    ? model_rank_keeper(model, model->nodes[successor])
+                                    : MODEL_KEEPS_NOTHING;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node_id_equal(&node->primary, &model->nodes[primary]->id) &&
+            model_rank_keeper(model, node) > highest) {
+            highest = model_rank_keeper(model, node);
+            best = i;
+        }
+    }
+    return best;
 }
 
 bool model_has_surplus(const struct model *model, const struct model_node *replica)

@@ -136,7 +136,7 @@ struct model_figures {
     int64_t link_down_for;  /* seconds; -1: it is up */
     int64_t link_idle;      /* seconds since the primary last sent something */
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
-    char link_failure[160]; /* the reason that a disconnected replica reports; empty: none */
+    char link_failure[256]; /* the reason that a disconnected replica reports; empty: none */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
     char replid[41];  /* of the replication history to which the offset belongs; empty: none */
     char replid2[41]; /* of its previous history, which it left at second_offset */

@@ -465,7 +465,8 @@ bool recovery_risks_sync(const struct model *model, int replica)
                (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
                node->figures.keys > 0;
     return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
-           recovery_awaits_loading_primary(model, replica);
+           recovery_awaits_loading_primary(model, replica) ||
+           (!node->figures.link_up && model_keeps_skipped_writes(model, node));
 }
 
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)

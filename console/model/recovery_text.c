@@ -33,7 +33,7 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
         name = finding_node_name(model, replica),
         primary = finding_node_name(model, model_find_id(model, &node->primary));
     struct format keys;
-    int64_t count = model_surplus_keys(model, node);
+    int64_t count = model_surplus_keys(model, node), missing = model_missing_keys(model, node);
     if (model_misplaced_keys(model, node) > 0)
         text_print(text.text, sizeof text.text,
             "replica %s and its primary %s differ by at least %s, probably because one of them has "
@@ -42,6 +42,11 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
     else if (count > 0)
         text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",
             name.text, format_keys(&keys, count), primary.text);
+    else if (missing > 0)
+        text_print(text.text, sizeof text.text,
+            "replica %s lacks %s of its primary %s, but may have writes that %s rejected when it "
+            "was a replica",
+            name.text, format_keys(&keys, missing), primary.text, primary.text);
     else
         text_print(text.text, sizeof text.text,
             "replica %s may have writes that its primary %s rejected when it was a replica",

@@ -135,6 +135,24 @@ static void plan_failover_note_full_disks(struct plan *plan, const struct model 
     }
 }
 
+/* Which writes the replica may lack although it is in sync; empty: none. */
+static struct finding_text plan_failover_describe_gap(
+    const struct model *model, int replica, int primary)
+{
+    struct finding_text text = { "" };
+    struct format keys;
+    int keeper = model_find_better_keeper(model, primary, replica);
+    int64_t missing = model_missing_keys(model, model->nodes[replica]);
+    if (missing > 0)
+        text_print(text.text, sizeof text.text, "%s of %s will be lost",
+            format_keys(&keys, missing), finding_node_name(model, primary).text);
+    else if (keeper != MODEL_NOBODY)
+        text = recovery_describe_surplus(model, keeper);
+    else if (model_node_has_skipped_writes(model->nodes[replica]))
+        text = recovery_describe_skipped(model, replica);
+    return text;
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more, this one may evict keys or delete those of other shards, and an
  * election in another shard may lose keys. */
@@ -173,17 +191,14 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
     struct finding_text risk = plan_failover_json_risk(model, replica, primary);
-    if (risk.text[0] == '\0' && model_node_has_skipped_writes(model->nodes[replica]))
-        risk = recovery_describe_skipped(model, replica);
-    else if (risk.text[0] == '\0' && model_missing_keys(model, model->nodes[replica]) > 0)
-        text_print(risk.text, sizeof risk.text, "the keys that only %s has are lost",
-            plan->nodes[from].name);
+    if (risk.text[0] == '\0')
+        risk = plan_failover_describe_gap(model, replica, primary);
     bool deletes_strays = model_node_deletes_strays_if_promoted(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan->accepts_loss = plan->steps[0].accepts_loss =
             !guard_check_skipped(model, replica, NULL);
         if (plan->accepts_loss)
-            plan_add_loss(plan, "Writes that only the old primary has will be lost.");
+            plan_add_loss(plan, "Writes that the new primary lacks will be lost.");
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
             "redirected%s%s",

@@ -783,3 +783,39 @@ Test(console_guard, no_save_lets_a_replica_synchronize_that_may_have_more)
     cr_expect_not(
         plan_repair_is_possible(model, fake_cluster_finding(model, "save-failed"), NULL, &error));
 }
+
+/* 7001 rejected a command as a replica, and has since taken over from 7004. 7005 has copied it. */
+static void promote_a_replica_that_has_skipped(int full_syncs, const char *info_7004)
+{
+    static const char common[] = "redis_version:7.0.15\r\nmaster_replid:new\r\n"
+                                 "master_repl_offset:900\r\nslave_repl_offset:900\r\n"
+                                 "db0:keys=100,expires=0\r\n";
+    fake_cluster_say(model, 7001,
+        scratch_printf(
+            "role:master\r\nunexpected_error_replies:1\r\nsync_full:%d\r\n%s", full_syncs, common));
+    fake_cluster_say(model, 7004, scratch_printf("role:slave\r\n%s%s", info_7004, common));
+    fake_cluster_say(
+        model, 7005, scratch_printf("role:slave\r\nmaster_link_status:up\r\n%s", common));
+}
+
+Test(console_guard, the_writes_that_a_primary_has_skipped_are_kept_on_its_replica)
+{
+    static const char *const states[] = {
+        "master_link_status:up\r\nsecond_repl_offset:800\r\n",
+        "master_link_status:up\r\nsecond_repl_offset:800\r\nunexpected_error_replies:1\r\n",
+        "master_link_status:down\r\nsecond_repl_offset:800\r\n",
+    };
+    struct guard_request discard = { GUARD_DISCARD, 7004 };
+    for (size_t i = 0; i < sizeof states / sizeof *states; i++) {
+        promote_a_replica_that_has_skipped(1, states[i]);
+        outage_expect_guard(model, discard, "7004 may have writes that its primary 7001");
+        outage_expect_guard(model, (struct guard_request){ GUARD_HAND_OVER, 7005, 7001 },
+            "7004 may have writes that its primary 7001");
+    }
+    promote_a_replica_that_has_skipped(1, states[0]);
+    outage_expect_guard(model, (struct guard_request){ GUARD_HAND_OVER, 7004, 7001 }, NULL);
+    promote_a_replica_that_has_skipped(0, "master_link_status:up\r\n"); /* after a restart */
+    outage_expect_guard(model, discard, "7004 may have writes that its primary 7001");
+    promote_a_replica_that_has_skipped(2, "master_link_status:up\r\n");
+    outage_expect_guard(model, discard, NULL);
+}
