@@ -17,7 +17,7 @@ struct turn_runner {
     uint64_t long_number; /* of the last turn that could not be stopped; guarded by `stopping` */
     bool is_watched;      /* constant once there are threads */
     uint64_t seen_number; /* `number` when turn_longest last saw it change, and when that was; */
-    int64_t seen_ms;      /* both used by the cluster's thread */
+    int64_t seen_ms;      /* 0: never. Both used by the cluster's thread */
 } __attribute__((aligned(64))); /* a cache line of its own */
 
 /* The first `count` runners are in use, until the process ends. Writers of `count` hold
@@ -113,7 +113,8 @@ int64_t turn_longest(int64_t now_ms)
         uint64_t number = atomic_load_explicit(&runner->number, memory_order_relaxed);
         bool is_idle =
             atomic_load_explicit(&runner->lock.state, memory_order_relaxed) == SLOT_LOCK_FREE;
-        if (!runner->is_watched || is_idle || number != runner->seen_number) {
+        if (!runner->is_watched || is_idle || runner->seen_ms == 0 ||
+            number != runner->seen_number) {
             runner->seen_number = number;
             runner->seen_ms = now_ms;
         }

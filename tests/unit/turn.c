@@ -170,3 +170,14 @@ Test(turn, nobody_insists_while_a_turn_waits_for_a_script)
     turn_resume_all();
     pthread_join(thread, NULL);
 }
+
+/* A runner's lock can be held before its first turn has been counted. */
+Test(turn, a_turn_is_timed_from_when_it_is_first_seen)
+{
+    turn_watch(turn_runner_create());
+    turn_stop_running();
+    cr_expect_eq(turn_longest(5000000), 0);
+    cr_expect_eq(turn_longest(5000100), 100);
+    turn_resume_all();
+    cr_expect_eq(turn_longest(5000200), 0);
+}
