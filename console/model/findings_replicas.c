@@ -368,7 +368,8 @@ static void findings_find_surplus(
             finding_advise(finding,
                 "%s, and do the same on the primary: each may have writes that the other lacks, "
                 "and their logs show the rejected commands. To keep the primary's data, run CONFIG "
-                "RESETSTAT on it; to keep the replica's, run slotctl failover %s --accept-loss",
+                "RESETSTAT on it; to keep the replica's, run slotctl failover %s --accept-loss, "
+                "and then CONFIG RESETSTAT on that node",
                 recovery_backup_describe_memory(model, i).text, finding_node_name(model, i).text);
         else if (model_node_has_skipped_writes(model->nodes[i]))
             finding_advise(finding,

@@ -57,8 +57,8 @@ bool guard_check_followers(const struct model *model, int primary, struct error 
  * guard_permits includes this where the replica's keys are deleted. */
 bool guard_check_comparable(const struct model *model, int replica, struct error *error);
 
-/* Whether no other replica is more likely than the successor to have the writes that the primary has
- * skipped. The successor may be MODEL_NOBODY: a node that has yet to copy the primary. */
+/* Whether no other replica may have writes that the primary has skipped, and the successor lacks.
+ * The successor may be MODEL_NOBODY: a node that has yet to copy the primary. */
 bool guard_check_keepers(
     const struct model *model, int primary, int successor, struct error *error);
 /* The same, and whether the replica has applied all commands of its primary. guard_permits checks this before a

@@ -29,12 +29,21 @@ static bool guard_check_json(
 
 bool guard_check_keepers(const struct model *model, int primary, int successor, struct error *error)
 {
-    int keeper = model_find_better_keeper(model, primary, successor);
-    return keeper == MODEL_NOBODY ||
-           error_set(error,
-               "%s, and nothing would show that after a failover to another node. slotctl check "
-               "shows how to keep them",
-               recovery_describe_surplus(model, keeper).text);
+    int keeper = model_find_other_keeper(model, primary, successor);
+    if (keeper == MODEL_NOBODY)
+        return true;
+    bool is_rival =
+        successor != MODEL_NOBODY && model_keeps_skipped_writes(model, model->nodes[successor]);
+    return error_set(error, "%s, and nothing would show that after a failover to another node. %s",
+        recovery_describe_surplus(model, keeper).text,
+        model->nodes[keeper]->contact != MODEL_ANSWERED
+            ? "It doesn't answer: copy its files, and start it again. If nobody needs these "
+              "writes, "
+              "run CONFIG RESETSTAT on the primary"
+        : is_rival
+            ? "Compare the data of the replicas, and run slotctl failover with --accept-loss "
+              "for the one that has them"
+            : "slotctl check shows how to keep them");
 }
 
 /* Having more keys than its primary is no exception, because it may have skipped deletions. */
@@ -131,7 +140,7 @@ bool guard_can_move_strays(const struct model *model, int primary)
 bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error)
 {
-    bool is_keeper = recovery_risks_sync(model, replica);
+    bool is_keeper = recovery_may_be_ahead(model, replica);
     if (recovery_find_unreadable(model, replica) == primary &&
         model->nodes[replica]->figures.keys == 0)
         return error_set(error,

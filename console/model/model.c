@@ -206,7 +206,8 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
 enum model_keeper {
     MODEL_KEEPS_NOTHING,
     MODEL_KEEPS_BY_VERSION, /* it reads more than its primary, but may have copied its data */
-    MODEL_KEEPS_BY_HISTORY, /* it has had no full sync since the failover */
+    MODEL_KEEPS_SOME,       /* like the next, but it has rejected a command itself */
+    MODEL_KEEPS_BY_HISTORY, /* it has had no full sync since the failover, or doesn't answer */
 };
 
 /* A full sync clears a replica's second replication ID, but so does a restart. */
@@ -217,11 +218,14 @@ static enum model_keeper model_rank_keeper(
     const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
     const struct model_figures *own = &replica->figures;
     if (primary == NULL || primary->contact != MODEL_ANSWERED ||
-        !model_node_has_skipped_writes(primary) || replica->contact != MODEL_ANSWERED ||
-        own->keys <= 0 || own->loading)
+        !model_node_has_skipped_writes(primary))
+        return MODEL_KEEPS_NOTHING;
+    if (replica->contact != MODEL_ANSWERED)
+        return MODEL_KEEPS_BY_HISTORY;
+    if (own->keys <= 0 || own->loading)
         return MODEL_KEEPS_NOTHING;
     if (own->second_offset > 0 || primary->figures.full_syncs == 0)
-        return MODEL_KEEPS_BY_HISTORY;
+        return model_node_has_skipped_writes(replica) ? MODEL_KEEPS_SOME : MODEL_KEEPS_BY_HISTORY;
     return model_node_has_skipped_writes(replica) || model_node_reads_all(primary, replica)
                ? MODEL_KEEPS_NOTHING
                : MODEL_KEEPS_BY_VERSION;
@@ -229,24 +233,23 @@ static enum model_keeper model_rank_keeper(
 
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica)
 {
-    return model_rank_keeper(model, replica) != MODEL_KEEPS_NOTHING;
+    return replica->contact == MODEL_ANSWERED &&
+           model_rank_keeper(model, replica) != MODEL_KEEPS_NOTHING;
 }
 
-int model_find_better_keeper(const struct model *model, int primary, int successor)
+/* A restart clears the record of a replica that has skipped the same writes as its primary, so two
+ * replicas of the same rank may differ. */
+int model_find_other_keeper(const struct model *model, int primary, int successor)
 {
-    int best = MODEL_NOBODY;
-    enum model_keeper highest = successor != MODEL_NOBODY
-                                    ? model_rank_keeper(model, model->nodes[successor])
-                                    : MODEL_KEEPS_NOTHING;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (node_id_equal(&node->primary, &model->nodes[primary]->id) &&
-            model_rank_keeper(model, node) > highest) {
-            highest = model_rank_keeper(model, node);
-            best = i;
-        }
-    }
-    return best;
+    enum model_keeper least = MODEL_KEEPS_BY_VERSION;
+    if (successor != MODEL_NOBODY && model_rank_keeper(model, model->nodes[successor]) > least)
+        least = model_rank_keeper(model, model->nodes[successor]);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != successor &&
+            node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
+            model_rank_keeper(model, model->nodes[i]) >= least)
+            return i;
+    return MODEL_NOBODY;
 }
 
 bool model_has_surplus(const struct model *model, const struct model_node *replica)

@@ -183,9 +183,9 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
 /* Whether the replica may have writes that its primary rejected before it took over. If the primary
  * has more keys then, it may have skipped their deletion. model_has_surplus includes this. */
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica);
-/* A replica of the primary that is more likely to have these writes than the successor, which may be
- * MODEL_NOBODY. MODEL_NOBODY: there is none. */
-int model_find_better_keeper(const struct model *model, int primary, int successor);
+/* A replica of the primary that is at least as likely to have these writes as the successor, or
+ * doesn't answer. MODEL_NOBODY: there is none. The successor may be MODEL_NOBODY, too. */
+int model_find_other_keeper(const struct model *model, int primary, int successor);
 /* Whether the replica gets one full sync after another without ever connecting, and runs a version
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */

@@ -449,7 +449,7 @@ bool recovery_has_unknown_data(const struct model *model, int replica)
     return !is_online && !node->listed_elsewhere;
 }
 
-bool recovery_risks_sync(const struct model *model, int replica)
+bool recovery_may_be_ahead(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
@@ -465,7 +465,13 @@ bool recovery_risks_sync(const struct model *model, int replica)
                (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
                node->figures.keys > 0;
     return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
-           recovery_awaits_loading_primary(model, replica) ||
+           recovery_awaits_loading_primary(model, replica);
+}
+
+bool recovery_risks_sync(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    return recovery_may_be_ahead(model, replica) ||
            (!node->figures.link_up && model_keeps_skipped_writes(model, node));
 }
 

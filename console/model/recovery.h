@@ -145,8 +145,11 @@ bool recovery_has_unknown_data(const struct model *model, int replica);
  * slotctl can't read. Otherwise MODEL_NOBODY. Even a connected replica may have keys that its
  * primary lacks, or lack some. */
 int recovery_find_unreadable(const struct model *model, int replica);
-/* Whether a change that reconnects the replica could delete keys: it may have more than its primary,
- * or is the last copy, or it or its primary is running but can't say what it has. */
+/* Whether the replica may have more than its primary's history, or is the last copy, or it or its
+ * primary is running but can't say what it has. */
+bool recovery_may_be_ahead(const struct model *model, int replica);
+/* Whether a change that reconnects the replica could delete keys: it may be ahead, or have writes
+ * that its primary has skipped. */
 bool recovery_risks_sync(const struct model *model, int replica);
 /* Whether the primary has reached maxclients, which may be all that keeps such a replica out. */
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary);

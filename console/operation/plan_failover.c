@@ -141,7 +141,7 @@ static struct finding_text plan_failover_describe_gap(
 {
     struct finding_text text = { "" };
     struct format keys;
-    int keeper = model_find_better_keeper(model, primary, replica);
+    int keeper = model_find_other_keeper(model, primary, replica);
     int64_t missing = model_missing_keys(model, model->nodes[replica]);
     if (missing > 0)
         text_print(text.text, sizeof text.text, "%s of %s will be lost",

@@ -815,7 +815,11 @@ Test(console_guard, the_writes_that_a_primary_has_skipped_are_kept_on_its_replic
     promote_a_replica_that_has_skipped(1, states[0]);
     outage_expect_guard(model, (struct guard_request){ GUARD_HAND_OVER, 7004, 7001 }, NULL);
     promote_a_replica_that_has_skipped(0, "master_link_status:up\r\n"); /* after a restart */
+    outage_expect_guard(model, (struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "Compare");
     outage_expect_guard(model, discard, "7004 may have writes that its primary 7001");
     promote_a_replica_that_has_skipped(2, "master_link_status:up\r\n");
     outage_expect_guard(model, discard, NULL);
+    fake_cluster_kill(model, 7004);
+    outage_expect_guard(
+        model, (struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "It doesn't answer");
 }
