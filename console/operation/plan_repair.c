@@ -150,6 +150,7 @@ bool plan_repair(const struct model *model, const struct finding *finding,
         part = *finding;
         part.slots = &slots;
         repair.finding = &part;
+        repair.whole = finding;
     }
     return plan_repair_make(&repair);
 }

@@ -56,7 +56,8 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     if (!plan_repair_check_receiver(repair, owner))
         return false;
     if (!repair->model->nodes[from]->says_ok)
-        plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
+        plan_repair_add_give_up(
+            repair, from, owner, (repair->whole != NULL ? repair->whole : repair->finding)->slots);
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
     return true;
 }

@@ -7,6 +7,7 @@
  * report is final. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -249,7 +250,7 @@ void step_move_slot_failed(
     struct operation *operation = slot->operation;
     struct step_move *move = operation->move;
     if (!move->failing) {
-        snprintf(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %.380s",
+        text_print(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %s",
             slot->number, command, step_node_name(operation, node), step_move_explain(error));
         if (move->busy > 1)
             step_log(operation, "%s; waiting for the other slots that are moving", move->failure);

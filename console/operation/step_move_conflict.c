@@ -24,9 +24,9 @@
 #include <stdlib.h>
 
 enum {
-    NAMES_SHOWN = 3, /* in the error of a slot */
+    NAMES_SHOWN_BYTES = 30, /* after which the error of a slot names no further key */
     NAMES_LOGGED = 200,
-    NAME_SHOWN_BYTES = 40,
+    NAME_SHOWN_BYTES = 30,
     NAME_LOGGED_BYTES = 120,
     LISTING_WORDS = 5,
     EXPIRY_SLACK_MS = 60000, /* MIGRATE sends a relative time, which the target may apply late */
@@ -71,8 +71,9 @@ static void step_conflict_name_key(struct moving_slot *slot)
     const char *database = format_in_database(&text, slot->database);
     slot->conflicts++;
     slot->differs_outside_0 |= slot->database != 0;
-    if (!operation->plan.replace && slot->unresolved++ < NAMES_SHOWN) {
-        buffer_append_text(&slot->conflict, slot->unresolved > 1 ? ", " : "");
+    slot->unresolved += !operation->plan.replace;
+    if (!operation->plan.replace && slot->conflict.len < NAMES_SHOWN_BYTES) {
+        buffer_append_text(&slot->conflict, slot->named++ > 0 ? ", " : "");
         step_conflict_write_name(key, NAME_SHOWN_BYTES, &slot->conflict);
         buffer_append_text(&slot->conflict, database);
     }
@@ -114,7 +115,7 @@ void step_move_end_with_conflicts(struct moving_slot *slot)
     step_conflict_write_option(slot, option, sizeof option);
     if (slot->source_imports)
         text_print(keep, sizeof keep,
-            ", although they are the ones that clients use. To keep them, run CLUSTER SETSLOT %u "
+            ", although clients use them. To keep them, run CLUSTER SETSLOT %u "
             "IMPORTING %s on %s, then %sASKING and DEL for each key",
             slot->number, operation->plan.nodes[operation->move->target].id.text,
             step_node_name(operation, operation->move->source), select);
@@ -124,8 +125,8 @@ void step_move_end_with_conflicts(struct moving_slot *slot)
             "the one on %s, %sDEL the key on %s",
             step_node_name(operation, operation->move->target), select,
             step_node_name(operation, operation->move->source));
-    if (slot->unresolved > NAMES_SHOWN)
-        snprintf(more, sizeof more, " and %u more", slot->unresolved - NAMES_SHOWN);
+    if (slot->unresolved > slot->named)
+        snprintf(more, sizeof more, " and %u more", slot->unresolved - slot->named);
     text_print(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
         slot->conflict.data, more, option, keep);
