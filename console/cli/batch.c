@@ -16,7 +16,7 @@ enum { BATCH_KEEP_GOING };
 
 struct batch {
     struct cli *cli;
-    const char *name; /* of the file; NULL: the lines come from none */
+    const char *name; /* of the file; NULL: there is none */
     unsigned line;
     bool keep_going;
     const char *stop; /* the kind of line that has ended the run even with keep_going; NULL: none */

@@ -61,8 +61,8 @@ bool guard_check_comparable(const struct model *model, int replica, struct error
  * The successor may be MODEL_NOBODY: a node that has yet to copy the primary. */
 bool guard_check_keepers(
     const struct model *model, int primary, int successor, struct error *error);
-/* The same, and whether the replica has applied all commands of its primary. guard_permits checks this before a
- * primary hands over, unless accepts_loss is set. */
+/* The same, and whether the replica has applied all commands of its primary. guard_permits checks
+ * this before a primary hands over, unless accepts_loss is set. */
 bool guard_check_skipped(const struct model *model, int replica, struct error *error);
 
 /* Whether the replica can take over from a running primary without its consent, although the other

@@ -38,8 +38,7 @@ bool guard_check_keepers(const struct model *model, int primary, int successor, 
         recovery_describe_surplus(model, keeper).text,
         model->nodes[keeper]->contact != MODEL_ANSWERED
             ? "It doesn't answer: copy its files, and start it again. If nobody needs these "
-              "writes, "
-              "run CONFIG RESETSTAT on the primary"
+              "writes, run CONFIG RESETSTAT on the primary"
         : is_rival
             ? "Compare the data of the replicas, and run slotctl failover with --accept-loss "
               "for the one that has them"
