@@ -257,10 +257,8 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     }
     if (finding->repair == REPAIR_NONE && finding->advice[0] != '\0')
         return fix_leave(fix, finding, finding->advice); /* an error may be too short for it */
-    struct slot_set lossy = fix->lossy;
-    if (!slot_set_is_empty(&fix->range))
-        slot_set_intersect(&lossy, &fix->range);
-    struct plan_loss accepted = { &lossy, fix_may_evict(fix, finding), &fix->merged };
+    struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding), &fix->merged,
+        slot_set_is_empty(&fix->range) ? NULL : &fix->range };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
@@ -483,7 +481,7 @@ const struct cli_command fix_command = {
                      "(evictions)",
                      .is_list = true },
         [FIX_RANGE] = { "--range", "SLOTS",
-            "repair only findings about these slots, and accept a loss only in them",
+            "repair only findings about these slots, and overwrite keys only in them",
             .is_list = true },
         [FIX_MERGE] = { "--merge", "SLOTS|all",
             "merge leftover copies of these slots into their owners; deleted keys may reappear",

@@ -141,13 +141,15 @@ bool plan_repair(const struct model *model, const struct finding *finding,
 {
     struct repair repair = { model, finding, accepted != NULL ? *accepted : plan_repair_no_loss,
         false, plan, error };
-    struct finding part;
-    struct slot_set slots;
-    if (plan_repairs[finding->repair].by_slot && repair.accepted.slots != NULL &&
-        slot_set_overlaps(finding->slots, repair.accepted.slots)) {
-        slots = *finding->slots; /* the others are left to a repair that overwrites nothing */
+    struct finding part = *finding;
+    struct slot_set slots = { { 0 } };
+    if (plan_repairs[finding->repair].by_slot && repair.accepted.slots != NULL) {
+        slots = *finding->slots;
         slot_set_intersect(&slots, repair.accepted.slots);
-        part = *finding;
+        if (repair.accepted.range != NULL)
+            slot_set_intersect(&slots, repair.accepted.range);
+    }
+    if (!slot_set_is_empty(&slots)) { /* the others are left to a repair that overwrites nothing */
         part.slots = &slots;
         repair.finding = &part;
         repair.whole = finding;

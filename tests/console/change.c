@@ -313,8 +313,8 @@ Test(console_change, fix_overwrites_only_the_slots_that_are_accepted, CASE_TEST)
     cr_expect_eq(
         slotctl("-p %d --yes reshard --to %d --slots 1 --replace", port, node_port(target)), 2,
         "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d --yes fix slots-open --accept-loss 0", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix slots-open --range 0,7365 --accept-loss 0-3300", port), 1,
+        "%s", slotctl_output);
     cr_expect(slotctl_printed("\"b\"; --accept-loss 3300 overwrites them"), "%s", slotctl_output);
     node_expect(target, "old", "GET 06S");
     node_expect(source, "1", "DEL b");
