@@ -152,7 +152,7 @@ bool plan_repair(const struct model *model, const struct finding *finding,
     if (!slot_set_is_empty(&slots)) { /* the others are left to a repair that overwrites nothing */
         part.slots = &slots;
         repair.finding = &part;
-        repair.whole = finding;
+        repair.is_partial = !slot_set_is_subset(finding->slots, &slots);
     }
     return plan_repair_make(&repair);
 }

@@ -12,7 +12,7 @@ struct repair {
     bool uncounted; /* keys are counted only if the user wants the repair */
     struct plan *plan;
     struct error *error;
-    const struct finding *whole; /* if `finding` has only some of its slots; otherwise NULL */
+    bool is_partial; /* `finding` has only some of its slots */
 };
 
 /* --- what the user has accepted --- */

@@ -45,19 +45,37 @@ static bool plan_repair_check_receiver(const struct repair *repair, int node)
         repair->model, node, repair->plan->merges ? repair->accepted.merged : NULL, repair->error);
 }
 
-/* A node imports slots that no node is migrating: the keys that it has go back to the owner. If
- * Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of all
- * these slots. */
+/* If Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of
+ * all the slots that it is importing. Telling it closes them, and a restart can delete the keys of
+ * closed slots. So that is done only if the keys can then move. */
+static bool plan_repair_announce_owner(const struct repair *repair, int from, int owner)
+{
+    const struct model *model = repair->model;
+    struct slot_set known = model_view_slots(&model->nodes[from]->view, &model->nodes[owner]->id);
+    if (!model->nodes[owner]->says_ok || model->served < SLOT_COUNT ||
+        slot_set_is_subset(repair->finding->slots, &known))
+        return error_set(repair->error,
+            "%s keeps the keys, but can't move them while its cluster_state is fail: repair that "
+            "first, then run slotctl fix again",
+            finding_node_name(model, from).text);
+    if (repair->is_partial)
+        return error_set(repair->error,
+            "%s has missed a failover, so these slots must be repaired together: first run slotctl "
+            "fix slots-open without --accept-loss",
+            finding_node_name(model, from).text);
+    plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
+    return true;
+}
+
+/* A node imports slots that no node is migrating: the keys that it has go back to the owner. */
 static bool plan_repair_return_keys(const struct repair *repair, int from, int owner)
 {
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
-    if (!plan_repair_check_receiver(repair, owner))
+    if (!plan_repair_check_receiver(repair, owner) ||
+        (!repair->model->nodes[from]->says_ok && !plan_repair_announce_owner(repair, from, owner)))
         return false;
-    if (!repair->model->nodes[from]->says_ok)
-        plan_repair_add_give_up(
-            repair, from, owner, (repair->whole != NULL ? repair->whole : repair->finding)->slots);
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
     return true;
 }

@@ -981,6 +981,19 @@ Test(console_repairs, slots_without_keys_go_with_their_neighbours)
     plan_free(&plan);
 }
 
+/* A restart can delete the keys of a slot that is no longer importing. */
+Test(console_repairs, importing_slots_stay_open_while_their_keys_cannot_move)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(
+        model, "0-5460", scratch_printf("10923-16383 [1-<-%s]", fake_cluster_id(0)));
+    model->nodes[fake_cluster_find(model, 7003)]->says_ok = false;
+    expect_plan_refused(
+        plan_repair(model, fake_cluster_finding(model, "slots-open"), NULL, &plan, &error), &error,
+        "7003 keeps the keys");
+}
+
 /* With a new epoch, or when it meets others, a node may hear of the owner, and delete its keys. */
 Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
 {
