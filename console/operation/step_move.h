@@ -41,7 +41,8 @@ struct moving_slot {
     unsigned database;      /* whose keys are moving: one after the other */
     struct buffer keyspace; /* owned: the source's INFO keyspace after database 0 had moved */
     unsigned untried;       /* databases that the target has yet to select, before the slot opens */
-    bool wrong_database;    /* the source didn't take the last SELECT */
+    unsigned confirmed_database; /* the last one that the target has selected for this slot */
+    bool wrong_database;         /* the source didn't take the last SELECT */
 
     struct bytes *argv;  /* owned: the MIGRATE that waits or runs; NULL: none */
     bool listed;         /* argv isn't a MIGRATE, but has all keys of the slot */
@@ -446,6 +447,9 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
 void step_move_slot_select(struct moving_slot *slot, int node);
 /* Calls step_move_slot_begin, unless the target refuses a SELECT that MIGRATE would send. */
 void step_database_begin_slot(struct moving_slot *slot);
+/* Makes sure that the target can select the slot's current database. Then the slot continues, or
+ * fails. */
+void step_database_confirm(struct moving_slot *slot);
 /* No more keys of the slot can move from this database. Continues with the next one; after the
  * last, closes the slot, or fails it if keys are unresolved. */
 void step_move_next_database(struct moving_slot *slot);

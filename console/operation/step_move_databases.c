@@ -67,6 +67,32 @@ void step_database_begin_slot(struct moving_slot *slot)
     step_database_try_next(slot);
 }
 
+static void step_database_on_confirmed(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    char text[300];
+    if (error == NULL) {
+        slot->confirmed_database = slot->database;
+        step_move_slot_continue(slot);
+        return;
+    }
+    text_print(
+        text, sizeof text, "%.200s. The slot has keys in database %u", error, slot->database);
+    step_move_slot_failed(slot, node, "SELECT", text);
+}
+
+/* Clients may have begun to use the database after the step has tried the others. */
+void step_database_confirm(struct moving_slot *slot)
+{
+    struct operation *operation = slot->operation;
+    char number[16];
+    snprintf(number, sizeof number, "%u", slot->database);
+    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number) };
+    step_ask_on(operation, operation->move->target, (unsigned)(slot - operation->move->slots),
+        STEP_TRIES, step_move_request_ms(operation), step_database_on_confirmed, slot, argv, 2);
+}
+
 /* It goes out with the next command, and on the same connection. */
 void step_move_slot_select(struct moving_slot *slot, int node)
 {

@@ -195,6 +195,10 @@ static void step_slot_on_given_up(
 {
     struct moving_slot *slot = context;
     slot->closed = reply_is_ok(reply);
+    step_log(operation,
+        "warning: %s still has keys of slot %u, which it doesn't own. A restart or failover of "
+        "that node can delete them",
+        step_node_name(operation, node), slot->number);
     step_move_slot_failed(slot, node, "MIGRATE", slot->failure);
 }
 
@@ -494,6 +498,8 @@ static void step_slot_on_keys(
         step_move_slot_failed(slot, node, "GETKEYSINSLOT", error);
     } else if (reply->elements == 0) {
         step_move_next_database(slot);
+    } else if (slot->database != 0 && slot->database != slot->confirmed_database) {
+        step_database_confirm(slot);
     } else if (step_move_replicas_missed(slot)) {
         step_slot_ask(slot, operation->move->target, 1, step_slot_on_announced, "SETSLOT",
             "IMPORTING", step_slot_node_id(operation, operation->move->source));
