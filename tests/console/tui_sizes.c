@@ -162,6 +162,11 @@ static void configure(struct terminal *terminal)
                                 scratch_printf(" %d]", samples)) != NULL);
 }
 
+static bool spare_is_alone(void)
+{
+    return info_number(node_text(spare, "CLUSTER INFO"), "cluster_known_nodes") == 1;
+}
+
 static void add_and_remove(struct terminal *terminal)
 {
     const char *to = scratch_printf("%d", node_port(cluster_owner_of_slot(cluster, 0)));
@@ -170,9 +175,13 @@ static void add_and_remove(struct terminal *terminal)
     run_plan(terminal);
     wait_done(terminal, node_info_is(spare, "master_link_status", "up"));
     slotctl_wait_clean(cluster);
-    command(terminal, scratch_printf("remove %d", node_port(spare)), "Remove a node: plan");
-    run_plan(terminal);
-    wait_done(terminal, info_number(node_text(spare, "CLUSTER INFO"), "cluster_known_nodes") == 1);
+    for (int tries = 0; tries < 2 && !spare_is_alone(); tries++) {
+        command(terminal, scratch_printf("remove %d", node_port(spare)), "Remove a node: plan");
+        run_plan(terminal);
+        /* The dashboard may have made the first plan before it saw that the node is a replica. */
+        wait_done(terminal,
+            spare_is_alone() || (tries == 0 && terminal_shows(terminal, "the plan is outdated")));
+    }
 }
 
 /* Runs a command of slotctl, which ends with this result on its page. plan: what it says before it
