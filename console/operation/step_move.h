@@ -52,10 +52,10 @@ struct moving_slot {
     unsigned conflicts;  /* how many of them the target has refused, or has with other values */
     unsigned unresolved; /* keys with other values, in all databases, that may not be overwritten */
     unsigned named;      /* those of them that are in `conflict` */
-    bool differs_outside_0; /* some of them are in another database than 0 */
+    bool needs_select;   /* some of them are in another database than 0 */
     struct buffer conflict; /* owned: the first names of these, or of a refused key */
     struct buffer value;    /* owned: of the key that is compared, as the target has it */
-    int64_t lifetime;       /* the same for its time to live, in milliseconds */
+    int64_t ttl;            /* the same for its time to live, in milliseconds */
     const struct move_listing *listing; /* with which its contents are being compared */
     char failure[450];                  /* why the last MIGRATE failed for good */
     bool closed;                        /* the slot failed, but isn't open */

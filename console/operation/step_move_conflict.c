@@ -24,7 +24,7 @@
 #include <stdlib.h>
 
 enum {
-    NAMES_SHOWN_BYTES = 30, /* after which the error of a slot names no further key */
+    NAME_LIST_BYTES = 30, /* after which the error of a slot names no further key */
     NAMES_LOGGED = 200,
     NAME_SHOWN_BYTES = 30,
     NAME_LOGGED_BYTES = 120,
@@ -70,9 +70,9 @@ static void step_conflict_name_key(struct moving_slot *slot)
     struct format text;
     const char *database = format_in_database(&text, slot->database);
     slot->conflicts++;
-    slot->differs_outside_0 |= slot->database != 0;
+    slot->needs_select |= slot->database != 0;
     slot->unresolved += !operation->plan.replace;
-    if (!operation->plan.replace && slot->conflict.len < NAMES_SHOWN_BYTES) {
+    if (!operation->plan.replace && slot->conflict.len < NAME_LIST_BYTES) {
         buffer_append_text(&slot->conflict, slot->named++ > 0 ? ", " : "");
         step_conflict_write_name(key, NAME_SHOWN_BYTES, &slot->conflict);
         buffer_append_text(&slot->conflict, database);
@@ -110,7 +110,7 @@ static void step_conflict_write_option(const struct moving_slot *slot, char *tex
 void step_move_end_with_conflicts(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    const char *select = slot->differs_outside_0 ? "SELECT its database, then " : "";
+    const char *select = slot->needs_select ? "SELECT its database, then " : "";
     char text[sizeof slot->failure], more[40] = "", keep[260] = "", option[48];
     step_conflict_write_option(slot, option, sizeof option);
     if (slot->source_imports)
@@ -249,7 +249,7 @@ static void step_conflict_take_result(struct moving_slot *slot, bool is_gone, bo
 
 /* The reply to PTTL in milliseconds, INT64_MAX if the key doesn't expire, or -1 if it is gone. Ends
  * the slot, and returns false, if there is no such reply. */
-static bool step_conflict_read_lifetime(
+static bool step_conflict_read_ttl(
     struct moving_slot *slot, int node, const redisReply *reply, const char *error, int64_t *ms)
 {
     bool is_gone = reply != NULL && reply_error_is(reply, "ASK");
@@ -262,31 +262,30 @@ static bool step_conflict_read_lifetime(
 }
 
 /* Copies with equal contents differ if the one that would be dropped expires much later. */
-static void step_conflict_on_source_lifetime(
+static void step_conflict_on_source_ttl(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
     int64_t ms;
-    if (!step_conflict_read_lifetime(slot, node, reply, error, &ms))
+    if (!step_conflict_read_ttl(slot, node, reply, error, &ms))
         return;
-    int64_t kept = slot->source_imports ? slot->lifetime : ms,
-            dropped = slot->source_imports ? ms : slot->lifetime;
+    int64_t kept = slot->source_imports ? slot->ttl : ms,
+            dropped = slot->source_imports ? ms : slot->ttl;
     step_conflict_take_result(slot, ms < 0, ms >= 0 && dropped - EXPIRY_SLACK_MS <= kept);
 }
 
-static void step_conflict_on_target_lifetime(
+static void step_conflict_on_target_ttl(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
-    if (step_conflict_read_lifetime(slot, node, reply, error, &slot->lifetime))
-        step_conflict_ask(slot, operation->move->source, "PTTL", step_conflict_on_source_lifetime);
+    if (step_conflict_read_ttl(slot, node, reply, error, &slot->ttl))
+        step_conflict_ask(slot, operation->move->source, "PTTL", step_conflict_on_source_ttl);
 }
 
 static void step_conflict_take_contents(struct moving_slot *slot, bool is_gone, bool same)
 {
     if (same)
-        step_conflict_ask(
-            slot, slot->operation->move->target, "PTTL", step_conflict_on_target_lifetime);
+        step_conflict_ask(slot, slot->operation->move->target, "PTTL", step_conflict_on_target_ttl);
     else
         step_conflict_take_result(slot, is_gone, false);
 }
@@ -325,7 +324,7 @@ static int step_conflict_compare_members(const void *a, const void *b)
 }
 
 /* Writes the reply to that command in a form that can be compared. False: it isn't such a list. */
-static bool step_conflict_write_sorted(
+static bool step_conflict_write_contents(
     const redisReply *reply, const struct move_listing *listing, struct buffer *out)
 {
     size_t width = listing->width;
@@ -349,7 +348,7 @@ static void step_conflict_on_source_members(
 {
     struct moving_slot *slot = context;
     struct buffer members = { 0 };
-    bool same = step_conflict_write_sorted(reply, slot->listing, &members) &&
+    bool same = step_conflict_write_contents(reply, slot->listing, &members) &&
                 bytes_equal(buffer_bytes(&members), buffer_bytes(&slot->value));
     buffer_free(&members);
     step_conflict_take_contents(slot, reply != NULL && reply_error_is(reply, "ASK"), same);
@@ -360,7 +359,7 @@ static void step_conflict_on_target_members(
 {
     struct moving_slot *slot = context;
     slot->value.len = 0;
-    if (step_conflict_write_sorted(reply, slot->listing, &slot->value))
+    if (step_conflict_write_contents(reply, slot->listing, &slot->value))
         step_conflict_ask_words(
             slot, operation->move->source, slot->listing->words, step_conflict_on_source_members);
     else

@@ -17,6 +17,17 @@ static void step_database_on_selected(
         slot->wrong_database = !reply_is_ok(reply);
 }
 
+static void step_database_ask_target(
+    struct moving_slot *slot, unsigned connection, unsigned database, step_on_reply *on_reply)
+{
+    struct operation *operation = slot->operation;
+    char number[16];
+    snprintf(number, sizeof number, "%u", database);
+    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number) };
+    step_ask_on(operation, operation->move->target, connection, STEP_TRIES,
+        step_move_request_ms(operation), on_reply, slot, argv, 2);
+}
+
 /* Asks the target for the next database in which the source has keys, and finally for database 0. */
 static void step_database_try_next(struct moving_slot *slot);
 
@@ -44,12 +55,8 @@ static void step_database_try_next(struct moving_slot *slot)
     const struct step_move *move = slot->operation->move;
     const struct model_node *source = step_node_in_model(slot->operation, move->source);
     unsigned index = --slot->untried;
-    char number[16];
-    snprintf(number, sizeof number, "%u",
-        index > 0 && source != NULL ? source->figures.databases[index - 1] : 0);
-    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number) };
-    step_ask_on(slot->operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES,
-        step_move_request_ms(slot->operation), step_database_on_tried, slot, argv, 2);
+    unsigned database = index > 0 && source != NULL ? source->figures.databases[index - 1] : 0;
+    step_database_ask_target(slot, STEP_NAMED_CONNECTION, database, step_database_on_tried);
 }
 
 /* MIGRATE sends SELECT and the keys together. If the target refuses only SELECT, it stores the keys
@@ -85,12 +92,8 @@ static void step_database_on_confirmed(
 /* Clients may have begun to use the database after the step has tried the others. */
 void step_database_confirm(struct moving_slot *slot)
 {
-    struct operation *operation = slot->operation;
-    char number[16];
-    snprintf(number, sizeof number, "%u", slot->database);
-    struct bytes argv[] = { BYTES("SELECT"), bytes_of(number) };
-    step_ask_on(operation, operation->move->target, (unsigned)(slot - operation->move->slots),
-        STEP_TRIES, step_move_request_ms(operation), step_database_on_confirmed, slot, argv, 2);
+    unsigned connection = (unsigned)(slot - slot->operation->move->slots);
+    step_database_ask_target(slot, connection, slot->database, step_database_on_confirmed);
 }
 
 /* It goes out with the next command, and on the same connection. */
