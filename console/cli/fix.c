@@ -480,8 +480,7 @@ const struct cli_command fix_command = {
                      "allow key loss in these slots (0-99,200), in all, or only by eviction "
                      "(evictions)",
                      .is_list = true },
-        [FIX_RANGE] = { "--range", "SLOTS",
-            "repair only findings about these slots, and overwrite keys only in them",
+        [FIX_RANGE] = { "--range", "SLOTS", "repair only findings about these slots (0-99,200)",
             .is_list = true },
         [FIX_MERGE] = { "--merge", "SLOTS|all",
             "merge leftover copies of these slots into their owners; deleted keys may reappear",

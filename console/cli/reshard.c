@@ -25,8 +25,8 @@ static bool reshard_read_slots(struct cli *cli, const char *const *values,
         return false;
     }
     if (values[RESHARD_SLOTS] != NULL && values[RESHARD_REPLACE] != NULL) {
-        cli_fail(
-            cli, CLI_USAGE, "--replace needs --range: the slots whose keys may be overwritten");
+        cli_fail(cli, CLI_USAGE,
+            "--replace needs --range to name the slots whose keys may be overwritten");
         return false;
     }
     if (values[RESHARD_SLOTS] != NULL) {

@@ -34,15 +34,15 @@ bool guard_check_keepers(const struct model *model, int primary, int successor, 
         return true;
     bool is_rival =
         successor != MODEL_NOBODY && model_keeps_skipped_writes(model, model->nodes[successor]);
-    return error_set(error, "%s, and nothing would show that after a failover to another node. %s",
+    return error_set(error,
+        "%s. After a failover to another node, slotctl could no longer detect this. %s",
         recovery_describe_surplus(model, keeper).text,
         model->nodes[keeper]->contact != MODEL_ANSWERED
             ? "It doesn't answer: copy its files, and start it again. If nobody needs these "
               "writes, run CONFIG RESETSTAT on the primary"
-        : is_rival
-            ? "Compare the data of the replicas, and run slotctl failover with --accept-loss "
-              "for the one that has them"
-            : "slotctl check shows how to keep them");
+        : is_rival ? "Compare the replicas' data, then fail over to the one that has these writes, "
+                     "with --accept-loss"
+                   : "Run slotctl check to see how to keep these writes");
 }
 
 /* Having more keys than its primary is no exception, because it may have skipped deletions. */
@@ -55,9 +55,9 @@ bool guard_check_skipped(const struct model *model, int replica, struct error *e
     if (model_keeps_skipped_writes(model, node) && model_missing_keys(model, node) > 0 &&
         !replica_json_is_only_copy(model, replica))
         return error_set(error,
-            "%s lacks %s of its primary, which has rejected replicated commands and may have "
-            "missed their deletion. Save the keys of both nodes, and then run slotctl failover %s "
-            "with --accept-loss",
+            "%s lacks %s of its primary, which has rejected replicated commands and may still have "
+            "keys that were deleted. Back up both nodes, then run slotctl failover %s "
+            "--accept-loss",
             finding_node_name(model, replica).text,
             format_keys(&keys, model_missing_keys(model, node)),
             finding_node_name(model, replica).text);

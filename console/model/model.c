@@ -205,7 +205,7 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
 
 enum model_keeper {
     MODEL_KEEPS_NOTHING,
-    MODEL_KEEPS_BY_VERSION, /* it reads more than its primary, but may have copied its data */
+    MODEL_KEEPS_BY_VERSION, /* a newer server than its primary, but it may have had a full sync */
     MODEL_KEEPS_SOME,       /* no full sync since the failover, but it has rejected a command too */
     MODEL_KEEPS_BY_HISTORY, /* no full sync since the failover, or it doesn't answer */
 };

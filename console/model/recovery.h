@@ -145,7 +145,7 @@ bool recovery_has_unknown_data(const struct model *model, int replica);
  * slotctl can't read. Otherwise MODEL_NOBODY. Even a connected replica may have keys that its
  * primary lacks, or lack some. */
 int recovery_find_unreadable(const struct model *model, int replica);
-/* Whether the replica may have more than its primary's history, or is the last copy, or it or its
+/* Whether the replica may have writes that its primary never received, or is the last copy, or it or its
  * primary is running but can't say what it has. */
 bool recovery_may_be_ahead(const struct model *model, int replica);
 /* Whether a change that reconnects the replica could delete keys: it may be ahead, or have writes

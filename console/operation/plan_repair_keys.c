@@ -55,8 +55,8 @@ static bool plan_repair_announce_owner(const struct repair *repair, int from, in
     if (!model->nodes[owner]->says_ok || model->served < SLOT_COUNT ||
         slot_set_is_subset(repair->finding->slots, &known))
         return error_set(repair->error,
-            "%s keeps the keys, but can't move them while its cluster_state is fail: repair that "
-            "first, then run slotctl fix again",
+            "%s keeps the keys, but can't move them while its cluster_state is fail. Run slotctl "
+            "fix again once the cluster is up",
             finding_node_name(model, from).text);
     if (repair->is_partial)
         return error_set(repair->error,

@@ -196,8 +196,8 @@ static void step_slot_on_given_up(
     struct moving_slot *slot = context;
     slot->closed = reply_is_ok(reply);
     step_log(operation,
-        "warning: %s still has keys of slot %u, which it doesn't own. A restart or failover of "
-        "that node can delete them",
+        "warning: %s still has keys in slot %u, which it doesn't own. They may be deleted if that "
+        "node restarts or fails over",
         step_node_name(operation, node), slot->number);
     step_move_slot_failed(slot, node, "MIGRATE", slot->failure);
 }
