@@ -23,21 +23,23 @@ struct node_id migrate_successor_find_target(unsigned slot)
     return id;
 }
 
-/* False: no other node has become the target within `wait_ms`. */
+/* False: no other node has become the target within `wait_ms`. The target's failover can interrupt
+ * this node's lease, without which no keys are sent, so this also waits for the lease. */
 static bool migrate_successor_await(const struct migrate_target *target, int wait_ms,
     const struct node_id *former, unsigned slot, struct cluster_view_node *successor)
 {
     int64_t end = clock_monotonic_ms() + (wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS);
     for (;;) {
         const struct cluster_view *view = current_view_hold();
+        bool is_mine = view->owner[slot] == view->myself;
         bool is_migrating = view->migrating_to[slot] != CLUSTER_NO_NODE;
         if (is_migrating)
             *successor = view->nodes[view->migrating_to[slot]];
         current_view_release(view);
-        if (!is_migrating || !node_id_equal(&successor->id, former))
-            return is_migrating;
-        if (clock_monotonic_ms() >= end || target->is_cancelled(target->cancel_arg))
-            return false;
+        bool is_replaced = is_migrating && !node_id_equal(&successor->id, former);
+        if (!is_mine || !is_migrating || clock_monotonic_ms() >= end ||
+            (is_replaced && !target->is_cancelled(target->cancel_arg)))
+            return is_replaced;
         usleep(POLL_US);
     }
 }

@@ -747,6 +747,12 @@ Test(migrate, continues_without_a_silent_replica_until_that_has_caught_up, CASE_
     migration_end(&migration);
 }
 
+/* A write waits for the lease. The key is in a slot of the first of two primaries. */
+static bool has_lease(struct node *node)
+{
+    return strcmp(node_text(node, "DEL f"), "0") == 0;
+}
+
 /* The test plays the target's end of the connection, and leaves the key with its replica. */
 Test(migrate, keys_that_were_not_confirmed_go_to_the_successor_of_the_target)
 {
@@ -772,7 +778,7 @@ Test(migrate, keys_that_were_not_confirmed_go_to_the_successor_of_the_target)
     node_expect(successor, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s TIMEOUT 0", node_id(source));
     migration = migration_begin(source, "{b}late", 20000);
     node_expect(target, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, cluster_sees(source, target, "master"));
+    wait_until(20000, cluster_sees(source, target, "master") && has_lease(source));
     send_replies(migration.target, "+OK\r\n+OK\r\n" ROLE_WITH("0") ":0\r\n" ROLE_WITH("0"));
     raw_expect_next(migration.client, "+OK\r\n");
     node_expect(target, "2", "DBSIZE");
