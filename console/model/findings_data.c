@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/lost_keys.h"
 #include "console/model/model.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
@@ -36,6 +37,23 @@ static void findings_find_lost_keys(
             "slotctl restore FILE --missing restores keys from an RDB file. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "");
+    }
+}
+
+/* For the seconds until a replica takes over, or the keys count as lost. */
+static void findings_find_missing_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (size_t i = 0; i < model->shard_count; i++) {
+        const struct model_shard *shard = &model->shards[i];
+        int64_t keys = lost_keys_count_pending(model, shard);
+        struct format text;
+        if (keys == 0 || shard->primary == MODEL_NOBODY)
+            continue;
+        struct finding *finding = finding_add(findings, row, model, shard->primary,
+            "%s, the primary of shard %s, lacks %s after a restart or a failover",
+            finding_node_name(model, shard->primary).text, shard->letter, format_keys(&text, keys));
+        finding_advise(finding, "wait a few seconds: a replica that has the keys may take over");
     }
 }
 
@@ -337,6 +355,8 @@ static void findings_find_shared_files(
 
 const struct finding_row findings_of_data[] = {
     { "keys-lost", FINDING_PROBLEM, 0, findings_find_lost_keys, "missing keys", FINDING_IN_KEYS },
+    { "keys-missing", FINDING_WARNING, 0, findings_find_missing_keys, "missing keys",
+        FINDING_AT_NODE },
     { "last-copy", FINDING_PROBLEM, LAST_COPY_MS, findings_find_last_copy, "missing keys",
         FINDING_AT_NODE },
     { "files-shared", FINDING_WARNING, 0, findings_find_shared_files,

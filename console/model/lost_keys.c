@@ -222,6 +222,17 @@ bool lost_keys_are_in_doubt(const struct model *model)
     return false;
 }
 
+int64_t lost_keys_count_pending(const struct model *model, const struct model_shard *shard)
+{
+    if (shard->number >= model->shard_keys_count)
+        return 0;
+    const struct model_shard_keys *had = &model->shard_keys[shard->number];
+    return had->missing_since != 0 && model->merged_at - had->missing_since < SETTLE_MS &&
+                   had->loss.severity == MODEL_BAD
+               ? had->missing
+               : 0;
+}
+
 /* --- Between two runs of slotctl ---
  *
  * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported

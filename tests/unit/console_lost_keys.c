@@ -46,7 +46,9 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     fake_cluster_say(model, 7001, empty);
     merge_at(71000);
     cr_expect_null(fake_cluster_finding(model, "keys-lost"), "a replica may still take over");
+    cr_expect_not_null(fake_cluster_finding(model, "keys-missing"));
     merge_at(77000);
+    cr_expect_null(fake_cluster_finding(model, "keys-missing"));
     const struct finding *finding = fake_cluster_finding(model, "keys-lost");
     cr_assert_not_null(finding);
     cr_expect_eq(finding->severity, FINDING_PROBLEM);
