@@ -84,6 +84,7 @@ struct cli {
     const struct cli_command *command; /* the running one */
     bool operating;                    /* a plan is running */
     bool may_have_lost_keys;           /* a plan with may_have_lost_keys has succeeded */
+    int64_t keys_overwritten;          /* by all plans that have succeeded */
     bool move_failed;               /* a plan that moves slots has begun, and has not succeeded */
     struct operation_file *file;    /* of a command with several plans; NULL: each gets its own */
     struct connections connections; /* see cli_connection */

@@ -198,6 +198,7 @@ static int cli_plan_report(struct plan_run *run)
     if (report->outcome == OPERATION_SUCCEEDED) {
         struct operation_progress progress;
         operation_progress(run->operation, &progress);
+        cli->keys_overwritten += progress.keys_overwritten;
         cli_print(cli, "%s\n", report->text);
         if (progress.cancelling && (cli->file != NULL || cli->in_file || cli->lines))
             return cli_fail(

@@ -13,6 +13,8 @@ enum {
     OVER_MS = 3000, /* some figures are measured once per second */
 };
 
+enum fix_pass { FIX_PASS_MEET, FIX_PASS_OTHERS, FIX_PASS_NOT_ACCEPTED, FIX_PASSES };
+
 struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
@@ -108,6 +110,7 @@ static bool fix_read_lossy(struct fix *fix, const char *value)
     }
     if (strcmp(value, "all") == 0) {
         slot_set_add_range(&fix->lossy, 0, SLOT_COUNT - 1);
+        fix->may_evict = true;
         return true;
     }
     if (slot_set_parse(bytes_of(value), &fix->lossy, &error))
@@ -128,22 +131,30 @@ static bool fix_read_merged(struct fix *fix, const char *value)
     return true;
 }
 
+/* --range also limits the slots of the other options. */
 static bool fix_read_options(struct fix *fix, const struct cli_arguments *arguments)
 {
     const char *range = arguments->values[FIX_RANGE];
     struct error error;
-    if (range == NULL || slot_set_parse(bytes_of(range), &fix->range, &error))
-        return fix_read_lossy(fix, arguments->values[FIX_ACCEPT_LOSS]) &&
-               fix_read_merged(fix, arguments->values[FIX_MERGE]);
-    cli_fail(fix->cli, CLI_USAGE, "--range: %s", error.text);
-    return false;
+    if (range != NULL && !slot_set_parse(bytes_of(range), &fix->range, &error)) {
+        cli_fail(fix->cli, CLI_USAGE, "--range: %s", error.text);
+        return false;
+    }
+    if (!fix_read_lossy(fix, arguments->values[FIX_ACCEPT_LOSS]) ||
+        !fix_read_merged(fix, arguments->values[FIX_MERGE]))
+        return false;
+    if (range != NULL) {
+        slot_set_intersect(&fix->lossy, &fix->range);
+        slot_set_intersect(&fix->merged, &fix->range);
+    }
+    return true;
 }
 
-/* With --range, evictions are accepted only for a finding that has no other slots. */
-static bool fix_may_evict(const struct fix *fix, const struct finding *finding)
+/* Whether the finding has slots that are outside --range. */
+static bool fix_exceeds_range(const struct fix *fix, const struct finding *finding)
 {
-    bool within = finding->slots == NULL || slot_set_is_subset(finding->slots, &fix->range);
-    return fix->may_evict && (within || slot_set_is_empty(&fix->range));
+    return !slot_set_is_empty(&fix->range) && finding->slots != NULL &&
+           !slot_set_is_subset(finding->slots, &fix->range);
 }
 
 static void fix_report(
@@ -221,6 +232,7 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
     struct buffer text = { 0 };
     buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
     fix_write_lossy(fix, finding, &text);
+    buffer_append_text(&text, fix_exceeds_range(fix, finding) ? ", without --range" : "");
     buffer_terminate(&text);
     fix_leave(fix, finding, text.data);
     buffer_free(&text);
@@ -257,8 +269,8 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     }
     if (finding->repair == REPAIR_NONE && finding->advice[0] != '\0')
         return fix_leave(fix, finding, finding->advice); /* an error may be too short for it */
-    struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding), &fix->merged,
-        slot_set_is_empty(&fix->range) ? NULL : &fix->range };
+    struct plan_loss accepted = { &fix->lossy, fix->may_evict && !fix_exceeds_range(fix, finding),
+        &fix->merged };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
@@ -270,22 +282,35 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     cli_print(cli, "%s\n", finding->text);
     fix_report(fix, finding, cli->options.dry_run ? "planned" : "repaired", "");
     bool loses = plan.loses_keys || plan.may_have_lost_keys;
+    int64_t overwritten = cli->keys_overwritten;
     fix->emptied += fix_count_empty_slots(&plan);
     *code = cli_plan_run(cli, &plan);
     fix->done += *code == CLI_DONE;
-    fix->lost |= loses;
+    fix->lost |= loses || cli->keys_overwritten > overwritten;
     return *code == CLI_DONE;
 }
 
-/* The next finding from `at` on that is to be repaired; NULL: there is none. The list is read twice:
- * nodes are introduced to each other first, because other repairs may need that. */
+/* Nodes are introduced to each other first, because other repairs may need that. Moves that
+ * --accept-loss doesn't name come last: fix stops at a conflict, and might never reach the others. */
+static enum fix_pass fix_pass_of(const struct fix *fix, const struct finding *finding)
+{
+    bool moves_keys = finding->repair == REPAIR_FINISH_MOVE || finding->repair == REPAIR_MOVE_KEYS;
+    if (finding->repair == REPAIR_MEET)
+        return FIX_PASS_MEET;
+    return moves_keys && !slot_set_is_empty(&fix->lossy) &&
+                   !slot_set_overlaps(finding->slots, &fix->lossy)
+               ? FIX_PASS_NOT_ACCEPTED
+               : FIX_PASS_OTHERS;
+}
+
+/* The next finding from `at` on that is to be repaired; NULL: there is none. */
 static const struct finding *fix_next(const struct fix *fix, size_t *at)
 {
     const struct findings *findings = &fix->cli->model->findings;
-    while (*at < 2 * findings->count) {
-        bool is_first_pass = *at < findings->count;
+    while (*at < FIX_PASSES * findings->count) {
+        size_t pass = *at / findings->count;
         const struct finding *finding = findings->items[(*at)++ % findings->count];
-        if (fix_is_wanted(fix, finding) && (finding->repair == REPAIR_MEET) == is_first_pass)
+        if (fix_is_wanted(fix, finding) && fix_pass_of(fix, finding) == pass)
             return finding;
     }
     return NULL;
@@ -465,8 +490,8 @@ const struct cli_command fix_command = {
         "before they are overwritten; after the first 200, they are only counted.\n"
         "A move whose target would evict keys is skipped, too. --accept-loss evictions allows that "
         "and nothing else; slots may follow, as in evictions,0-99. \"all\" allows every loss, "
-        "including evictions. With --range, \"evictions\" applies only to findings whose slots are "
-        "all in that range.\n"
+        "including evictions. With --range, no keys outside that range are overwritten or merged, "
+        "and evictions are allowed only for findings whose slots are all in it.\n"
         "An atomic migration that fails can leave a copy of a slot behind. That copy may be "
         "outdated, but it may also be the only one, so fix leaves it alone. --merge moves its keys "
         "to the owner, which brings back any that the owner has deleted. To discard it instead, "

@@ -139,6 +139,7 @@ void operation_progress(const struct operation *operation, struct operation_prog
         .slots_done = operation->slots_done,
         .slots_total = operation->slots_total,
         .keys_done = operation->keys_done,
+        .keys_overwritten = operation->keys_overwritten,
         .keys_total = operation->keys_total,
         .bytes_done = bytes < 0 || keys <= 0
                           ? -1

@@ -29,6 +29,7 @@ struct operation_progress {
     size_t step, step_count; /* step: the running one; of several, the oldest */
     unsigned slots_done, slots_total;
     int64_t keys_done;            /* moved so far */
+    int64_t keys_overwritten;     /* at the target, as the plan allows */
     int64_t keys_total;           /* planned; -1: not known */
     int64_t bytes_done;           /* estimated from the planned keys and bytes; -1: not known */
     int slot;                     /* the lowest that this step is moving; -1: none */

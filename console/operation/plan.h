@@ -244,7 +244,6 @@ struct plan_loss {
     bool evictions;
     /* Slots whose leftovers (open_slots.h) may be merged, which can undo deletions; NULL: none. */
     const struct slot_set *merged;
-    const struct slot_set *range; /* limits `slots` for open slots and stray keys; NULL: none */
 };
 /* Repairs what the finding says. accepted: NULL if no loss is accepted. If other keys could be
  * lost, the error names them. Keys must already have been counted everywhere (key_count.h). */

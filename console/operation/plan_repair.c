@@ -146,15 +146,18 @@ bool plan_repair(const struct model *model, const struct finding *finding,
     if (plan_repairs[finding->repair].by_slot && repair.accepted.slots != NULL) {
         slots = *finding->slots;
         slot_set_intersect(&slots, repair.accepted.slots);
-        if (repair.accepted.range != NULL)
-            slot_set_intersect(&slots, repair.accepted.range);
     }
     if (!slot_set_is_empty(&slots)) { /* the others are left to a repair that overwrites nothing */
         part.slots = &slots;
         repair.finding = &part;
         repair.is_partial = !slot_set_is_subset(finding->slots, &slots);
     }
-    return plan_repair_make(&repair);
+    if (!plan_repair_make(&repair))
+        return false;
+    if (repair.is_partial)
+        plan_note(
+            plan, "the finding's other slots are repaired afterwards, without overwriting keys");
+    return true;
 }
 
 bool plan_repair_is_possible(const struct model *model, const struct finding *finding,

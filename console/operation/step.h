@@ -67,7 +67,7 @@ struct operation {
     size_t step;
     int64_t step_started;
     unsigned slots_done, slots_total;
-    int64_t keys_done, keys_total;
+    int64_t keys_done, keys_total, keys_overwritten;
     bool has_uncounted; /* more keys than keys_done may have moved */
     int slot;           /* of a part: the lowest that is moving; -1: none */
     struct slot_set moved;

@@ -72,6 +72,7 @@ static void step_conflict_name_key(struct moving_slot *slot)
     slot->conflicts++;
     slot->needs_select |= slot->database != 0;
     slot->unresolved += !operation->plan.replace;
+    operation->whole->keys_overwritten += operation->plan.replace;
     if (!operation->plan.replace && slot->conflict.len < NAME_LIST_BYTES) {
         buffer_append_text(&slot->conflict, slot->named++ > 0 ? ", " : "");
         step_conflict_write_name(key, NAME_SHOWN_BYTES, &slot->conflict);

@@ -323,6 +323,22 @@ Test(console_change, fix_overwrites_only_the_slots_that_are_accepted, CASE_TEST)
     node_expect(target, "-1", "TTL c");
 }
 
+/* Slot 0 moves in one direction, and slot 15495 in the other. */
+Test(console_change, fix_reaches_the_accepted_conflict_of_any_finding, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    int port = node_port(first);
+    set_on_both(first, second, "06S", "old", "new");
+    set_on_both(second, first, "a", "old", "new");
+    cr_expect_eq(
+        slotctl("-p %d --yes fix slots-open --accept-loss 15495", port), 1, "%s", slotctl_output);
+    node_expect(first, "old", "GET a");
+    cr_expect_eq(
+        slotctl("-p %d --yes fix slots-open --accept-loss 0", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("keys may have been lost"), "%s", slotctl_output);
+}
+
 Test(console_change, existing_keys_are_overwritten_only_with_replace)
 {
     enum { MORE = 120 };

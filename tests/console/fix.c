@@ -307,6 +307,22 @@ Test(console_fix, keys_of_a_second_owner_go_to_the_first)
     expect_both_keys(cluster);
 }
 
+Test(console_fix, keys_outside_the_range_are_not_overwritten, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = claim_slot_twice(60000);
+    struct node *old = cluster->nodes[0], *new = cluster->nodes[1];
+    unsigned other = slot_of_key(BYTES("{a}")) + 1;
+    node_expect(new, "OK", "CLUSTER SETSLOT %u IMPORTING %s", other, node_id(old));
+    node_expect(new, "OK", "CLUSTER SETSLOT %u NODE %s", other, node_id(new));
+    node_expect(old, "OK", "SET {a}:new other");
+    cr_expect_eq(slotctl("-p %d fix slots-claimed-twice --range %u --accept-loss all --yes",
+                     node_port(new), other),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has different values"), "%s", slotctl_output);
+    node_expect(new, "value", "GET {a}:new");
+}
+
 /* Without most primaries, the second owner refuses to move its keys. */
 static void keys_of_a_second_owner_in_the_minority_are_kept(void)
 {
