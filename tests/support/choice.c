@@ -1,6 +1,7 @@
 /* Chooses which tests a program runs. TESTS=quick in the environment leaves out or shortens the
  * tests that are marked for that, and TESTS=long runs only these, in full. TESTS=sanitized
- * is TESTS=quick with the variants and cases, and TESTS=threads with the variants only. */
+ * is TESTS=quick with the variants and cases, and TESTS=threads with the variants only.
+ * TESTS=heavy is TESTS=long without the variants and cases. */
 #include "tests/support/choice.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -26,6 +27,8 @@ bool choice_has(const struct criterion_test *test)
         return mark != long_test.data && mark != case_test.data;
     if (choice_is("sanitized"))
         return mark != long_test.data;
+    if (choice_is("heavy"))
+        return mark == long_test.data || mark == shortened_test.data;
     return !choice_is("long") || mark != NULL;
 }
 
