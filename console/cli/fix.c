@@ -42,7 +42,9 @@ static bool fix_is_named(const struct fix *fix, const struct finding *finding)
 
 static bool fix_is_in_range(const struct fix *fix, const struct finding *finding)
 {
+    bool may_be_anywhere = finding->repair == REPAIR_REVEAL_KEYS;
     return slot_set_is_empty(&fix->range) ||
+           (may_be_anywhere && !slot_set_is_empty(&fix->merged)) ||
            (finding->slots != NULL && slot_set_overlaps(finding->slots, &fix->range));
 }
 

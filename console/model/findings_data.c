@@ -53,7 +53,10 @@ static void findings_find_missing_keys(
         struct finding *finding = finding_add(findings, row, model, shard->primary,
             "%s, the primary of shard %s, lacks %s after a restart or a failover",
             finding_node_name(model, shard->primary).text, shard->letter, format_keys(&text, keys));
-        finding_advise(finding, "wait a few seconds: a replica that has the keys may take over");
+        finding->once = true;
+        finding_advise(finding,
+            "look at the findings again now. If a replica still has the keys, follow the advice of "
+            "last-copy before it synchronizes; if none has, this becomes keys-lost");
     }
 }
 
@@ -150,6 +153,10 @@ static void findings_find_last_copy(
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
+        finding->once = true; /* its end may be the loss of the keys */
+        if (!model_node_is_slotd(model->nodes[i]) && primary->shard >= 0 &&
+            lost_keys_count_pending(model, &model->shards[primary->shard]) > 0)
+            finding->since = model->merged_at - LAST_COPY_MS; /* only seconds are left */
         bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {

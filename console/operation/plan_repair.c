@@ -136,18 +136,24 @@ static bool plan_repair_make(const struct repair *repair)
 
 static const struct plan_loss plan_repair_no_loss = { 0 };
 
+/* Keeps only the slots that the user has named, if there are any. */
+static void plan_repair_narrow(struct slot_set *slots, const struct slot_set *named)
+{
+    if (named != NULL && slot_set_overlaps(slots, named))
+        slot_set_intersect(slots, named);
+}
+
 bool plan_repair(const struct model *model, const struct finding *finding,
     const struct plan_loss *accepted, struct plan *plan, struct error *error)
 {
     struct repair repair = { model, finding, accepted != NULL ? *accepted : plan_repair_no_loss,
         false, plan, error };
     struct finding part = *finding;
-    struct slot_set slots = { { 0 } };
-    if (plan_repairs[finding->repair].by_slot && repair.accepted.slots != NULL) {
+    struct slot_set slots;
+    if (plan_repairs[finding->repair].by_slot) {
         slots = *finding->slots;
-        slot_set_intersect(&slots, repair.accepted.slots);
-    }
-    if (!slot_set_is_empty(&slots)) { /* the others are left to a repair that overwrites nothing */
+        plan_repair_narrow(&slots, repair.accepted.merged);
+        plan_repair_narrow(&slots, repair.accepted.slots);
         part.slots = &slots;
         repair.finding = &part;
         repair.is_partial = !slot_set_is_subset(finding->slots, &slots);
@@ -155,8 +161,8 @@ bool plan_repair(const struct model *model, const struct finding *finding,
     if (!plan_repair_make(&repair))
         return false;
     if (repair.is_partial)
-        plan_note(
-            plan, "the finding's other slots are repaired afterwards, without overwriting keys");
+        plan_note(plan, "this plan covers only the slots that you have named; the others need a "
+                        "repair of their own");
     return true;
 }
 

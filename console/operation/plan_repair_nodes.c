@@ -9,21 +9,24 @@
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_repair.h"
 
-/* Whether a node would delete its keys if it heard more of the others. The error says so. */
+/* Whether a node would delete its keys if it heard more of the others. The error says so. The user
+ * can accept that only if slots-claimed-twice, whose repair keeps the keys, can't be repaired. */
 static bool plan_repair_has_second_owner(const struct repair *repair)
 {
     const struct model *model = repair->model;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        int second = model->slots[s].second_owner;
-        bool may_lose = repair->accepted.slots != NULL && slot_set_has(repair->accepted.slots, s);
-        if (second != MODEL_NOBODY && !may_lose) {
-            error_set(repair->error,
-                "%s would delete its keys in slots that it claims but %s owns: repair "
-                "slots-claimed-twice first",
-                finding_node_name(model, second).text,
-                finding_node_name(model, model->slots[s].owner).text);
-            return true;
-        }
+        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
+        if (second == MODEL_NOBODY)
+            continue;
+        struct error risk;
+        error_set(&risk, "%s would delete its keys in slots that it claims but %s owns",
+            finding_node_name(model, second).text, finding_node_name(model, owner).text);
+        if (repair->accepted.slots == NULL || !slot_set_has(repair->accepted.slots, s) ||
+            !(model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])))
+            return !error_set(repair->error, "%s: repair slots-claimed-twice first", risk.text);
+        if (!repair->plan->loses_keys)
+            plan_note(repair->plan, "%s", risk.text);
+        repair->plan->loses_keys = true;
     }
     return false;
 }

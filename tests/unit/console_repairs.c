@@ -1021,10 +1021,16 @@ Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
         other.repair = i == 0 ? REPAIR_EPOCH : REPAIR_MEET;
         cr_expect_not(plan_repair(model, &other, NULL, &plan, &error));
         cr_expect(strstr(error.text, "slots-claimed-twice first") != NULL, "%s", error.text);
-        cr_assert(plan_repair(model, &other, &(struct plan_loss){ twice->slots }, &plan, &error),
-            "%s", error.text);
-        plan_free(&plan);
+        cr_expect_not(
+            plan_repair(model, &other, &(struct plan_loss){ twice->slots }, &plan, &error),
+            "the loss is needless");
     }
+    model->nodes[model_find_id(model, &twice->node)]->health = MODEL_HIDDEN;
+    other.repair = REPAIR_EPOCH;
+    cr_assert(plan_repair(model, &other, &(struct plan_loss){ twice->slots }, &plan, &error), "%s",
+        error.text);
+    cr_expect(plan.loses_keys && strstr(plan.notes, "would delete its keys") != NULL);
+    plan_free(&plan);
 }
 
 /* The value to which the repair of this finding sets a directive; "": there is no such plan. */
