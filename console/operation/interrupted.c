@@ -55,6 +55,18 @@ void interrupted_forget_undone(struct model *model)
 /* What has become of moved keys that no replica had confirmed, from the best to the worst. */
 enum arrival { ARRIVAL_SAFE, ARRIVAL_UNKNOWN, ARRIVAL_LOST, ARRIVAL_PENDING };
 
+/* Whether a successor has what the target received beyond the recorded position: there was nothing,
+ * or the target's process now follows it after a partial resynchronization. */
+static bool interrupted_has_rest(const struct model *model, int target, const json_t *position)
+{
+    const char *run_id = json_string_value(json_object_get(position, "more_in"));
+    const char *replid = json_string_value(json_object_get(position, "replid"));
+    const struct model_node *node = target != MODEL_NOBODY ? model->nodes[target] : NULL;
+    return run_id == NULL ||
+           (node != NULL && finding_has_figures(node) && strcmp(node->run_id, run_id) == 0 &&
+               strcmp(node->figures.replid2, replid) == 0);
+}
+
 /* Sets *node to the target or its successor, if the cluster has either. */
 static enum arrival interrupted_trace(
     const struct model *model, const char *target, const json_t *position, int *node)
@@ -71,8 +83,11 @@ static enum arrival interrupted_trace(
         if (strcmp(primary->figures.replid, replid) == 0)
             return ARRIVAL_SAFE;
         if (strcmp(primary->figures.replid2, replid) == 0) {
+            bool has_rest = interrupted_has_rest(model, *node, position);
             *node = i;
-            return primary->figures.second_offset > needed ? ARRIVAL_SAFE : ARRIVAL_LOST;
+            return primary->figures.second_offset <= needed ? ARRIVAL_LOST
+                   : has_rest                               ? ARRIVAL_SAFE
+                                                            : ARRIVAL_UNKNOWN;
         }
     }
     bool is_down = *node != MODEL_NOBODY && !finding_has_figures(model->nodes[*node]);

@@ -116,15 +116,17 @@ struct move_crossing {
 /* How much of what has arrived at the target is also on its replicas, see step_move_replicas.c.
  * Arrivals are batches of keys, and slots. */
 struct move_replicas {
-    unsigned arrived, safe; /* safe: those that the move no longer waits for */
-    unsigned confirmed;     /* those that a replica is known to have, or that need none */
-    unsigned recorded;      /* those that the offset in the operation's file includes */
-    unsigned asked;         /* `arrived` when the current query began; 0: there is none */
-    unsigned asking;        /* `arrived` when the target was last asked; 0: it has answered */
-    int64_t offset;         /* that a replica must have reached; -1: not known yet */
-    int64_t since;          /* client_now() when the query began */
-    int look_ms;            /* until it is repeated */
-    bool told, gave_up;     /* the user knows of the wait; it took too long */
+    unsigned arrived, safe;       /* safe: those that the move no longer waits for */
+    unsigned confirmed;           /* those that a replica is known to have, or that need none */
+    unsigned recorded;            /* those that the offset in the operation's file includes */
+    unsigned asked;               /* `arrived` when the current query began; 0: there is none */
+    unsigned asking;              /* `arrived` when the target was last asked; 0: it has answered */
+    char replid[NODE_ID_LEN + 1]; /* the target's position at its last answer; empty: none */
+    int64_t last_offset;
+    int64_t offset;     /* that a replica must have reached; -1: not known yet */
+    int64_t since;      /* client_now() when the query began */
+    int look_ms;        /* until it is repeated */
+    bool told, gave_up; /* the user knows of the wait; it took too long */
     struct event *timer;
     struct move_replica {
         struct operation *operation;

@@ -276,6 +276,12 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
     return must_stand || any;
 }
 
+static json_t *step_replicas_position(const struct move_replicas *replicas)
+{
+    return json_pack(
+        "{s:s,s:I}", "replid", replicas->replid, "offset", (json_int_t)replicas->last_offset);
+}
+
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
 static void step_replicas_read_offset(struct operation *operation, struct bytes info)
 {
@@ -284,12 +290,32 @@ static void step_replicas_read_offset(struct operation *operation, struct bytes 
     struct bytes replid;
     if (replicas->offset < 0)
         replicas->offset = offset;
-    if (replicas->asking <= replicas->recorded || step_replicas_count(operation) == 0 ||
+    if ((replicas->asking <= replicas->recorded && replicas->replid[0] != '\0') ||
         !reply_field(info, "master_replid", &replid) || replid.len != NODE_ID_LEN)
         return;
+    text_print(replicas->replid, sizeof replicas->replid, "%.*s", NODE_ID_LEN, replid.data);
+    replicas->last_offset = offset;
+    if (replicas->asking <= replicas->recorded || step_replicas_count(operation) == 0)
+        return;
     replicas->recorded = replicas->asking;
-    step_replicas_record(operation, json_pack("{s:s%,s:I}", "replid", replid.data,
-                                        (size_t)NODE_ID_LEN, "offset", (json_int_t)offset));
+    step_replicas_record(operation, step_replicas_position(replicas));
+}
+
+/* Keys have arrived since the target's last answer, so no offset is known that includes them. Only
+ * its process, which the run ID identifies, can show that a successor has them. slotd as a source
+ * has waited for a replica itself. */
+static void step_replicas_record_later_arrivals(struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    const struct move_replicas *replicas = &move->replicas;
+    const struct model_node *source = step_node_in_model(operation, move->source);
+    if (replicas->recorded == replicas->arrived || replicas->confirmed == replicas->arrived ||
+        step_replicas_count(operation) == 0 || (source != NULL && model_node_is_slotd(source)))
+        return;
+    json_t *position = step_replicas_position(replicas);
+    json_object_set_new(
+        position, "more_in", json_string(operation->plan.nodes[move->target].run_id));
+    step_replicas_record(operation, position);
 }
 
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. If
@@ -363,6 +389,8 @@ void step_move_replicas_finish(struct operation *operation)
     bool is_lagging = replicas->asked != 0 && client_now() - replicas->since >= TELL_MS;
     if (replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0))
         return;
+    if (has_lost_target || move->failing)
+        step_replicas_record_later_arrivals(operation);
     if (!has_lost_target && !is_lagging) {
         if (!move->failing) /* otherwise a failure of the target may not have shown yet */
             step_replicas_record(operation, NULL);

@@ -233,6 +233,33 @@ static void expect_loss_to_be_reported(const char *slots)
     cr_expect(slotctl_printed("moved keys may be lost"), "%s", slotctl_output);
 }
 
+/* slotctl is stopped, so that it can't ask the target for the offset of the first keys. */
+Test(console_takeover, keys_that_arrived_after_the_last_known_offset_may_be_lost, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, target);
+    int port = cluster_first_port(cluster);
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    slotctl_wait_clean(cluster);
+    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE"); /* holds the MIGRATE */
+    pid_t pid = slotctl_start(scratch_path("reshard"),
+        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target)));
+    wait_until(30000, strstr(node_text(source, "CLIENT LIST"), "cmd=migrate") != NULL);
+    kill(pid, SIGSTOP);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    node_expect(source, "OK", "CLIENT UNPAUSE");
+    wait_until(30000, node_integer(source, "DBSIZE") == 0);
+    node_kill(target);
+    kill(pid, SIGCONT);
+    wait_until(90000, slotctl_has_ended(pid) && node_has_role(replica, "master"));
+    cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may be lost"), "%s", slotctl_output);
+}
+
 Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, LONG_TEST)
 {
     expect_loss_to_be_reported("0-1999");
