@@ -535,7 +535,7 @@ static void findings_add_open_risk(
         char command[sizeof finding->advice];
         struct finding_text name = finding_node_name(model, open_slots_target(model, slot));
         text_print(finding->text + len, sizeof finding->text - len,
-            "; if %s took over during the move, it has deleted the keys that had arrived",
+            "; if %s took over during the move, it may have deleted the keys that had arrived",
             name.text);
         memcpy(command, finding->advice, sizeof command);
         finding_advise(finding,

@@ -7,6 +7,7 @@
  * primary is the slot's own source. */
 #include "console/model/open_slots.h"
 
+#include "console/model/migration_job.h"
 #include "console/model/recovery.h"
 
 int open_slots_named_target(const struct model_slot *slot)
@@ -82,6 +83,11 @@ static bool open_slots_deletes_if_promoted(const struct model *model, int replic
     return model_node_deletes_strays_if_promoted(model->nodes[replica]);
 }
 
+bool open_slots_trims_if_promoted(const struct model *model, int replica)
+{
+    return migration_job_commands(&model->nodes[replica]->figures) == MIGRATION_REDIS;
+}
+
 bool open_slots_check_replicas(const struct model *model, int primary, struct error *error)
 {
     int replica = model_find_replica(model, primary, open_slots_deletes_if_promoted);
@@ -110,6 +116,9 @@ bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot)
 {
     const struct model_slot *state = &model->slots[slot];
     int target = open_slots_target(model, slot);
-    return target != MODEL_NOBODY && target != state->owner && state->importing_at != target &&
-           model->open_keys[slot] == 0 && open_slots_deletes_if_promoted(model, target);
+    if (target == MODEL_NOBODY || target == state->owner || state->importing_at == target ||
+        model->open_keys[slot] != 0)
+        return false;
+    return open_slots_deletes_if_promoted(model, target) ||
+           (open_slots_trims_if_promoted(model, target) && model->nodes[target]->hidden_keys == 0);
 }

@@ -36,7 +36,11 @@ int open_slots_successor(const struct model *model, unsigned slot);
 bool open_slots_check_replicas(const struct model *model, int primary, struct error *error);
 /* Such a replica that doesn't know that its primary is importing the slot; or MODEL_NOBODY. */
 int open_slots_unaware_replica(const struct model *model, unsigned slot);
-/* Whether the slot is migrating to a node that may have been such a replica. */
+
+/* Whether the node is Redis 8.4 or later, which never learns of an import as a replica. When it takes
+ * over, it deletes such keys only in the slots of its primary's latest atomic migration. */
+bool open_slots_trims_if_promoted(const struct model *model, int replica);
+/* Whether the slot is migrating to a node that may have been a replica of either kind. */
 bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot);
 
 #endif

@@ -789,4 +789,5 @@ void plan_finish_moves(struct plan *plan, const struct model *model)
 {
     plan_add_members(plan, model, true);
     plan_build_update_figures(plan, model);
+    plan_method_note_risks(plan, model);
 }

@@ -7,6 +7,7 @@
 #include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/model.h"
+#include "console/model/open_slots.h"
 #include "console/model/poll.h"
 #include "console/operation/plan_build.h"
 
@@ -97,6 +98,27 @@ struct plan_method plan_method_choose(const struct plan *plan, const struct plan
                  ((plan_method_is_all_slotd(model, from) && plan_method_is_all_slotd(model, to)) ||
                      plan_method_suits_others(step, model, from, to, why));
     return suits ? method : keys;
+}
+
+void plan_method_note_risks(struct plan *plan, const struct model *model)
+{
+    bool wants_keys = model->poll != NULL &&
+                      client_options(model_poll_client(model))->move_method == CLIENT_MOVE_KEYS;
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind != PLAN_MOVE || step->resumed || step->left_behind)
+            continue;
+        int to = model_find_id(model, &plan->nodes[step->node].id);
+        if (model_find_replica(model, to, open_slots_trims_if_promoted) != MODEL_NOBODY &&
+            (wants_keys ||
+                plan_method_choose(plan, step, model, NULL).commands == MIGRATION_NONE)) {
+            plan_note(plan,
+                "warning: if a Redis target fails over during a move with MIGRATE, its replica "
+                "deletes the keys that have arrived in open slots, provided that the target's "
+                "latest atomic migration included these slots");
+            return;
+        }
+    }
 }
 
 void plan_method_describe(struct plan *plan, const struct model *model)

@@ -418,3 +418,24 @@ Test(atomic_peers, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
     cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
     cr_expect(strstr(node_text(target, "CLUSTER MIGRATION STATUS ALL"), "state, canceled"));
 }
+
+Test(atomic_peers, keys_that_a_redis_replica_trims_in_a_failover_are_reported, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", "");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, first);
+    int port = node_port(second);
+    node_expect(first, "OK", "SET {06S} v"); /* slot 0 */
+    cr_assert_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0", port, port), 0, "%s", slotctl_output);
+    slotctl("-p %d -n reshard --to %d --range 0 --move-method keys", port, node_port(first));
+    cr_expect(slotctl_printed("latest atomic migration"), "%s", slotctl_output);
+    node_expect(first, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(second));
+    node_expect(second, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(first));
+    node_expect(second, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 5000", node_port(first));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(replica, "master") && node_integer(replica, "DBSIZE") == 0);
+    wait_until(20000, slotctl_finds(scratch_printf("-p %d", port), "slots-open", "problem",
+                          "may have deleted the keys"));
+}

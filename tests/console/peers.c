@@ -320,7 +320,7 @@ Test(console_peers, keys_that_a_new_replica_deletes_are_reported, LONG_TEST)
     wait_until(
         20000, slotctl_finds(options, "slots-open", "warning", "doesn't know of the import"));
     node_expect(replica, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, slotctl_finds(options, "slots-open", "problem", "has deleted the keys"));
+    wait_until(20000, slotctl_finds(options, "slots-open", "problem", "may have deleted the keys"));
     cluster_wait_ok(cluster, 20000);
     expect_done("%s fix slots-open --yes", options);
     cr_expect(slotctl_printed("keys of slot 15495 may be lost") &&
