@@ -227,6 +227,10 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
             return false;
         }
     }
+    if (!plan_check_second_owners(plan, model, NULL, error)) {
+        plan_free(plan);
+        return false;
+    }
     int peer = plan_add_node(plan, model, primary);
     for (size_t i = 0; i < count; i++)
         plan_add_new_id(plan, model, (int)i);

@@ -720,6 +720,26 @@ static void plan_build_note_absent_replicas(
     }
 }
 
+bool plan_check_second_owners(struct plan *plan, const struct model *model,
+    const struct slot_set *accepted, struct error *error)
+{
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
+        if (second == MODEL_NOBODY)
+            continue;
+        struct error risk;
+        error_set(&risk, "%s would delete its keys in slots that it claims but %s owns",
+            finding_node_name(model, second).text, finding_node_name(model, owner).text);
+        if (accepted == NULL || !slot_set_has(accepted, s) ||
+            !(model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])))
+            return error_set(error, "%s: repair slots-claimed-twice first", risk.text);
+        if (!plan->loses_keys)
+            plan_note(plan, "%s", risk.text);
+        plan->loses_keys = true;
+    }
+    return true;
+}
+
 bool plan_check_redis_leftovers(
     const struct model *model, int target, const struct slot_set *merged, struct error *error)
 {

@@ -9,28 +9,6 @@
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_repair.h"
 
-/* Whether a node would delete its keys if it heard more of the others. The error says so. The user
- * can accept that only if slots-claimed-twice, whose repair keeps the keys, can't be repaired. */
-static bool plan_repair_has_second_owner(const struct repair *repair)
-{
-    const struct model *model = repair->model;
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
-        if (second == MODEL_NOBODY)
-            continue;
-        struct error risk;
-        error_set(&risk, "%s would delete its keys in slots that it claims but %s owns",
-            finding_node_name(model, second).text, finding_node_name(model, owner).text);
-        if (repair->accepted.slots == NULL || !slot_set_has(repair->accepted.slots, s) ||
-            !(model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])))
-            return !error_set(repair->error, "%s: repair slots-claimed-twice first", risk.text);
-        if (!repair->plan->loses_keys)
-            plan_note(repair->plan, "%s", risk.text);
-        repair->plan->loses_keys = true;
-    }
-    return false;
-}
-
 /* Without a majority of the primaries, the replica couldn't be elected. */
 bool plan_repair_failover(const struct repair *repair)
 {
@@ -64,7 +42,8 @@ bool plan_repair_epoch(const struct repair *repair)
     int node = model_find_id(repair->model, &repair->finding->repair_node);
     if (node == MODEL_NOBODY || model_node_is_lost(repair->model->nodes[node]))
         return error_set(repair->error, "the node doesn't answer");
-    if (plan_repair_has_second_owner(repair))
+    if (!plan_check_second_owners(
+            repair->plan, repair->model, repair->accepted.slots, repair->error))
         return false;
     plan_add_step(repair->plan, PLAN_BUMP_EPOCH, plan_add_node(repair->plan, repair->model, node),
         PLAN_NO_NODE);
@@ -88,7 +67,8 @@ bool plan_repair_meet(const struct repair *repair)
     int stranger = model_find_id(model, &repair->finding->repair_node);
     if (stranger == MODEL_NOBODY || model_node_is_lost(model->nodes[stranger]))
         return error_set(repair->error, "the node doesn't answer");
-    if (plan_repair_has_second_owner(repair))
+    if (!plan_check_second_owners(
+            repair->plan, repair->model, repair->accepted.slots, repair->error))
         return false;
     int primary = plan_primary_of(model, stranger);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 &&

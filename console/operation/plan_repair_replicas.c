@@ -88,6 +88,8 @@ static bool plan_repair_add_full_sync(
             "%s must be emptied for a full sync, and could then be elected without keys, because "
             "its cluster-replica-validity-factor is 0. Raise it with CONFIG SET first",
             finding_node_name(model, replica).text);
+    if (!plan_check_second_owners(plan, model, NULL, error))
+        return false;
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     enum model_saving saving = model_node_saving(model->nodes[primary]);
     /* The primary's RDB file may lack much of what the replica is about to delete. */
