@@ -347,6 +347,18 @@ static bool rolling_needs_sync(const struct rolling *rolling)
                rolling_sync_is_needed(rolling->cli->model, id));
 }
 
+/* The command may have had another purpose, or may have returned too early. */
+static void rolling_warn_if_not_restarted(
+    struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
+{
+    int index = model_find_id(cli->model, &node->id);
+    if (index != MODEL_NOBODY && strcmp(cli->model->nodes[index]->run_id, before->run_id) == 0)
+        cli_print(cli,
+            "note: %s has not been restarted. If the command restarts it later, several nodes can "
+            "be down at once, and keys can be lost\n",
+            node->name);
+}
+
 static int rolling_do_node(struct rolling *rolling)
 {
     struct cli *cli = rolling->cli;
@@ -381,6 +393,8 @@ static int rolling_do_node(struct rolling *rolling)
      * overwrite the files that still have its keys. */
     if (code == CLI_DONE)
         code = cli_check_losses(cli, begun);
+    if (code == CLI_DONE)
+        rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
     if (!rolling_is_slotd(program) && before.version[0] != '\0')
         rolling->syncs |= rolling_sync_has_become_needed(cli->model, &node->id, &before);
