@@ -264,6 +264,8 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct plan plan;
     struct error error;
     if (fix_has_reported(fix, finding, "repaired")) {
+        if (finding->repair == REPAIR_REVEAL_KEYS && !slot_set_is_empty(&fix->range))
+            return true; /* the remaining keys are outside the range */
         bool met = finding->repair == REPAIR_MEET;
         error_set(&error, "it persists after the repair%s%s", met ? ": " : "",
             met ? plan_repair_meet_caveat : "");
