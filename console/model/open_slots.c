@@ -116,9 +116,8 @@ bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot)
 {
     const struct model_slot *state = &model->slots[slot];
     int target = open_slots_target(model, slot);
-    if (target == MODEL_NOBODY || target == state->owner || state->importing_at == target ||
-        model->open_keys[slot] != 0)
-        return false;
-    return open_slots_deletes_if_promoted(model, target) ||
-           (open_slots_trims_if_promoted(model, target) && model->nodes[target]->hidden_keys == 0);
+    return target != MODEL_NOBODY && target != state->owner && state->importing_at != target &&
+           model->open_keys[slot] == 0 &&
+           (open_slots_deletes_if_promoted(model, target) ||
+               open_slots_trims_if_promoted(model, target));
 }

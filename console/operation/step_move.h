@@ -121,8 +121,8 @@ struct move_replicas {
     unsigned recorded;            /* those that the offset in the operation's file includes */
     unsigned asked;               /* `arrived` when the current query began; 0: there is none */
     unsigned asking;              /* `arrived` when the target was last asked; 0: it has answered */
-    char replid[NODE_ID_LEN + 1]; /* the target's position at its last answer; empty: none */
-    int64_t last_offset;
+    char replid[NODE_ID_LEN + 1]; /* in the operation's file; empty: nothing was recorded */
+    int64_t recorded_offset;
     int64_t offset;     /* that a replica must have reached; -1: not known yet */
     int64_t since;      /* client_now() when the query began */
     int look_ms;        /* until it is repeated */

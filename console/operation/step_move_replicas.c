@@ -62,10 +62,38 @@ static void step_replicas_ask_if_needed(struct operation *operation)
         step_replicas_ask(operation);
 }
 
-static void step_replicas_record(struct operation *operation, json_t *position)
+/* Whether the source deletes keys that no replica of the target has. slotd waits for one. */
+static bool step_replicas_may_miss_keys(const struct operation *operation)
 {
-    operation_file_set_unconfirmed(
-        step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, position);
+    const struct model_node *source = step_node_in_model(operation, operation->move->source);
+    return source == NULL || !model_node_is_slotd(source);
+}
+
+/* Writes the recorded position to the operation's file. Unless it is final, more keys may follow
+ * without a record, because slotctl or the target can be killed at any time. Then only the target's
+ * process, which "more_in" identifies, can show that a successor has them. */
+static void step_replicas_record(struct operation *operation, bool is_final)
+{
+    const struct move_replicas *replicas = &operation->move->replicas;
+    const struct plan_node *target = &operation->plan.nodes[operation->move->target];
+    json_t *position = json_pack("{s:s,s:I,s:s*}", "replid", replicas->replid, "offset",
+        (json_int_t)replicas->recorded_offset, "more_in",
+        !is_final && step_replicas_may_miss_keys(operation) ? target->run_id : NULL);
+    operation_file_set_unconfirmed(step_file(operation->whole), &target->id, position);
+}
+
+static void step_replicas_remove_record(struct operation *operation)
+{
+    if (operation->move->replicas.replid[0] != '\0')
+        operation_file_set_unconfirmed(
+            step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, NULL);
+}
+
+/* Of several replicas, one that is behind may be elected. */
+static bool step_replicas_all_have_all(const struct operation *operation)
+{
+    const struct move_replicas *replicas = &operation->move->replicas;
+    return replicas->confirmed == replicas->arrived && step_replicas_count(operation) <= 1;
 }
 
 void step_move_replicas_free(struct move_replicas *replicas)
@@ -98,10 +126,8 @@ static void step_replicas_end_query(struct operation *operation, bool is_safe)
     event_del(replicas->timer);
     if (is_safe)
         replicas->confirmed = replicas->asked;
-    /* Of several replicas, one that is behind may be elected. */
-    if (replicas->confirmed == replicas->arrived && replicas->recorded > 1 &&
-        step_replicas_count(operation) <= 1)
-        step_replicas_record(operation, NULL);
+    if (step_replicas_all_have_all(operation) && !step_replicas_may_miss_keys(operation))
+        step_replicas_remove_record(operation);
     replicas->safe = replicas->asked;
     replicas->asked = 0;
     replicas->offset = -1;
@@ -276,12 +302,6 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
     return must_stand || any;
 }
 
-static json_t *step_replicas_position(const struct move_replicas *replicas)
-{
-    return json_pack(
-        "{s:s,s:I}", "replid", replicas->replid, "offset", (json_int_t)replicas->last_offset);
-}
-
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
 static void step_replicas_read_offset(struct operation *operation, struct bytes info)
 {
@@ -290,32 +310,15 @@ static void step_replicas_read_offset(struct operation *operation, struct bytes 
     struct bytes replid;
     if (replicas->offset < 0)
         replicas->offset = offset;
-    if ((replicas->asking <= replicas->recorded && replicas->replid[0] != '\0') ||
-        !reply_field(info, "master_replid", &replid) || replid.len != NODE_ID_LEN)
+    bool is_first = replicas->replid[0] == '\0' && step_replicas_may_miss_keys(operation);
+    if ((replicas->asking <= replicas->recorded && !is_first) ||
+        step_replicas_count(operation) == 0 || !reply_field(info, "master_replid", &replid) ||
+        replid.len != NODE_ID_LEN)
         return;
     text_print(replicas->replid, sizeof replicas->replid, "%.*s", NODE_ID_LEN, replid.data);
-    replicas->last_offset = offset;
-    if (replicas->asking <= replicas->recorded || step_replicas_count(operation) == 0)
-        return;
     replicas->recorded = replicas->asking;
-    step_replicas_record(operation, step_replicas_position(replicas));
-}
-
-/* Keys have arrived since the target's last answer, so no offset is known that includes them. Only
- * its process, which the run ID identifies, can show that a successor has them. slotd as a source
- * has waited for a replica itself. */
-static void step_replicas_record_later_arrivals(struct operation *operation)
-{
-    const struct step_move *move = operation->move;
-    const struct move_replicas *replicas = &move->replicas;
-    const struct model_node *source = step_node_in_model(operation, move->source);
-    if (replicas->recorded == replicas->arrived || replicas->confirmed == replicas->arrived ||
-        step_replicas_count(operation) == 0 || (source != NULL && model_node_is_slotd(source)))
-        return;
-    json_t *position = step_replicas_position(replicas);
-    json_object_set_new(
-        position, "more_in", json_string(operation->plan.nodes[move->target].run_id));
-    step_replicas_record(operation, position);
+    replicas->recorded_offset = offset;
+    step_replicas_record(operation, false);
 }
 
 /* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. If
@@ -387,15 +390,16 @@ void step_move_replicas_finish(struct operation *operation)
         replicas->confirmed < replicas->safe || (move->failing && move->failed_at == move->target &&
                                                     replicas->confirmed < replicas->arrived);
     bool is_lagging = replicas->asked != 0 && client_now() - replicas->since >= TELL_MS;
-    if (replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0))
+    bool is_unaffected =
+        replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0);
+    /* If the move is failing, a failure of the target may not have shown yet. */
+    if (is_unaffected || step_replicas_all_have_all(operation) ||
+        (!has_lost_target && !is_lagging && !move->failing))
+        step_replicas_remove_record(operation);
+    else if (replicas->recorded == replicas->arrived)
+        step_replicas_record(operation, true);
+    if (is_unaffected || (!has_lost_target && !is_lagging))
         return;
-    if (has_lost_target || move->failing)
-        step_replicas_record_later_arrivals(operation);
-    if (!has_lost_target && !is_lagging) {
-        if (!move->failing) /* otherwise a failure of the target may not have shown yet */
-            step_replicas_record(operation, NULL);
-        return;
-    }
     step_log(operation,
         "warning: no replica of %s has confirmed the most recently moved keys. If that node has "
         "failed or been replaced, they may be lost: copy its files before you start it again",

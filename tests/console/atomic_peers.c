@@ -434,8 +434,9 @@ Test(atomic_peers, keys_that_a_redis_replica_trims_in_a_failover_are_reported, L
     node_expect(first, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(second));
     node_expect(second, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(first));
     node_expect(second, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 5000", node_port(first));
+    leave_key(first, second, "{a}hidden", "value"); /* this one survives */
     node_expect(replica, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_has_role(replica, "master") && node_integer(replica, "DBSIZE") == 0);
+    wait_until(20000, node_has_role(replica, "master") && node_integer(replica, "DBSIZE") == 1);
     wait_until(20000, slotctl_finds(scratch_printf("-p %d", port), "slots-open", "problem",
                           "may have deleted the keys"));
 }

@@ -518,6 +518,14 @@ static const char *continuation(void)
     return scratch_printf("%.*s", (int)strcspn(start, "\n"), start);
 }
 
+/* If a Redis target was replaced, slotctl may be unable to tell that its successor has all keys. */
+static bool finishes(const char *command)
+{
+    return slotctl("%s --yes", command) == 0 ||
+           (!server_is_slotd() &&
+               slotctl_printed("has been finished, but keys may have been lost"));
+}
+
 /* Begins to move slots 0 to 299 to the third primary, and returns when some have moved. `port`: the
  * node that slotctl asks first. */
 static pid_t begin_reshard(struct cluster *cluster, int port)
@@ -562,7 +570,7 @@ static void reshard_whose_nodes_both_die(void)
     end_reshard(pid);
     const char *command = continuation();
     wait_until(60000, slotctl("-p %d wait ok --timeout 20", other) == 0);
-    cr_assert_eq(slotctl("%s --yes", command), 0, "%s: %s", command, slotctl_output);
+    cr_assert(finishes(command), "%s: %s", command, slotctl_output);
     cr_expect_eq(cluster_owner_of_slot(cluster, 299), successor);
 }
 
@@ -598,7 +606,7 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
  * that slot with a new epoch. The operation can only be resumed after a repair. */
 static bool resumes(const char *command, int port, struct node *target, long epoch)
 {
-    if (slotctl("%s --yes", command) == 0)
+    if (finishes(command))
         return true;
     if (!server_is_slotd() &&
         node_log_has(target, scratch_printf("New configEpoch set to %ld", epoch + 1)))

@@ -234,7 +234,7 @@ static void expect_loss_to_be_reported(const char *slots)
 }
 
 /* slotctl is stopped, so that it can't ask the target for the offset of the first keys. */
-Test(console_takeover, keys_that_arrived_after_the_last_known_offset_may_be_lost, LONG_TEST)
+static void expect_unrecorded_keys_to_be_reported(int signal_to_slotctl)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
@@ -253,11 +253,21 @@ Test(console_takeover, keys_that_arrived_after_the_last_known_offset_may_be_lost
     node_expect(source, "OK", "CLIENT UNPAUSE");
     wait_until(30000, node_integer(source, "DBSIZE") == 0);
     node_kill(target);
-    kill(pid, SIGCONT);
+    kill(pid, signal_to_slotctl);
     wait_until(90000, slotctl_has_ended(pid) && node_has_role(replica, "master"));
     cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("may be lost"), "%s", slotctl_output);
+}
+
+Test(console_takeover, keys_that_arrived_after_the_last_known_offset_may_be_lost, LONG_TEST)
+{
+    expect_unrecorded_keys_to_be_reported(SIGCONT);
+}
+
+Test(console_takeover, keys_may_be_lost_if_slotctl_is_killed_with_the_target, LONG_TEST)
+{
+    expect_unrecorded_keys_to_be_reported(SIGKILL);
 }
 
 Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, LONG_TEST)
