@@ -64,9 +64,33 @@ static bool plan_remove_has_redis(const struct model *model)
     return false;
 }
 
+/* If most primaries are on the other side of a partition, they may have elected the replica. A
+ * primary that has forgotten it would ignore that, and accept writes that are deleted later. */
+static bool plan_remove_check_election(const struct model *model, int node, struct error *error)
+{
+    const struct model_node *replica = model->nodes[node];
+    int primary = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    unsigned voters = 0, lost = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        voters += model->nodes[i]->slot_count > 0;
+        lost += model->nodes[i]->slot_count > 0 && model_node_is_lost(model->nodes[i]);
+    }
+    return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
+           replica->address.port == 0 || 2 * lost <= voters ||
+           error_set(error,
+               "neither %s nor most primaries answer. If only the network has failed, they may "
+               "have "
+               "elected it in place of %s, which would then lose later writes. Restore contact "
+               "with "
+               "them first, or add --accept-loss if you know that they are down",
+               finding_node_name(model, node).text, finding_node_name(model, primary).text);
+}
+
 bool plan_remove_check_members(const struct model *model, int node, struct error *error)
 {
-    if (model_node_is_lost(model->nodes[node]) || !plan_remove_has_redis(model))
+    if (model_node_is_lost(model->nodes[node]))
+        return plan_remove_check_election(model, node, error);
+    if (!plan_remove_has_redis(model))
         return true;
     for (int i = 0; i < (int)model->node_count; i++)
         if (node_id_is_set(&model->nodes[i]->id) && model_node_is_lost(model->nodes[i]))

@@ -6,7 +6,8 @@
 
 /* Fails if the node is running, another member is down, and the cluster has Redis nodes. When a
  * Redis node returns, it can give the old ID and its slots the config epoch of whichever node has
- * the address by then. The owner of these slots would then lose its keys. */
+ * the address by then. The owner of these slots would then lose its keys. Also fails for a
+ * replica that doesn't answer, and may have been elected by primaries that don't answer either. */
 bool plan_remove_check_members(const struct model *model, int node, struct error *error);
 
 #endif

@@ -273,6 +273,19 @@ Test(console_last_copy, an_isolated_node_with_newer_writes_is_saved_and_not_remo
         plan_remove(model, request.node, false, &plan, &error), &error, "may have writes");
 }
 
+Test(console_last_copy, a_replica_that_a_silent_majority_may_have_elected_is_not_removed)
+{
+    struct plan plan;
+    struct error error;
+    int replica = fake_cluster_find(model, 7005);
+    fake_cluster_kill(model, 7005);
+    fake_cluster_kill(model, 7002);
+    cr_assert(plan_remove(model, replica, false, &plan, &error), "%s", error.text);
+    plan_free(&plan);
+    fake_cluster_kill(model, 7003);
+    expect_plan_refused(plan_remove(model, replica, false, &plan, &error), &error, "elected it");
+}
+
 Test(console_last_copy, a_replica_of_a_replaced_primary_stands_for_the_successor)
 {
     struct plan plan;
