@@ -344,13 +344,26 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
         name.text, address->ip, address->port);
 }
 
-/* The second owner gives up the slots. But if it doesn't know the owner, the owner has been
+/* Whether only the second owner has forgotten the owner. */
+static bool findings_is_owner_known_to_others(const struct model *model, int second, int owner)
+{
+    int64_t age;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != second && i != owner && model->nodes[i]->slot_count > 0 &&
+            finding_has_figures(model->nodes[i]) && model->nodes[i]->has_view &&
+            model_opinion(model, i, owner, &age) != MODEL_THINKS_NOTHING)
+            return true;
+    return false;
+}
+
+/* The second owner gives up the slots. But if no other node knows the owner, it has been
  * forgotten and clients use the other nodes, so the owner gives them up instead. */
 static void findings_add_claimed_twice(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, int second, int owner)
 {
     int64_t age;
-    bool forgotten = model_opinion(model, second, owner, &age) == MODEL_THINKS_NOTHING;
+    bool is_unknown = model_opinion(model, second, owner, &age) == MODEL_THINKS_NOTHING;
+    bool forgotten = is_unknown && !findings_is_owner_known_to_others(model, second, owner);
     int from = forgotten ? owner : second, to = forgotten ? second : owner;
     struct finding *finding = finding_add(findings, row, model, from,
         "%s claims %s, which %s owns: when the two reconnect, %s will delete its keys in %s",
@@ -358,7 +371,20 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
         finding_node_name(model, to).text, finding_node_name(model, second).text,
         slot_set_count(set) == 1 ? "it" : "them");
     finding_set_slots(finding, set);
-    if (!findings_advise_on_old_id(finding, model, owner))
+    if (findings_advise_on_old_id(finding, model, owner))
+        return;
+    const struct address *address = &model->nodes[second]->address;
+    if (is_unknown && !forgotten) /* it can't give slots to a node that it doesn't know */
+        finding_advise(finding,
+            "%s has forgotten the owner, so its data may be outdated. Keep clients away from it, "
+            "and "
+            "save its data: redis-cli -h %s -p %u --rdb FILE. Then run CLUSTER MEET on it with the "
+            "address of %s. slotctl restore FILE --missing adds the keys that only it had, but "
+            "also "
+            "brings back deleted ones",
+            finding_node_name(model, second).text, address->ip, address->port,
+            finding_node_name(model, owner).text);
+    else
         finding_set_repair(finding, model, REPAIR_SECOND_OWNER, to);
 }
 

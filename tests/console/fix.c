@@ -303,7 +303,7 @@ Test(console_fix, keys_of_a_second_owner_go_to_the_first)
     int port = node_port(cluster->nodes[1]);
     cr_expect_neq(
         slotctl("-p %d -n add %s", port, node_address(node_start("cluster-enabled yes\n"))), 0);
-    cr_expect(slotctl_printed("repair slots-claimed-twice first"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("resolve slots-claimed-twice first"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix slots-claimed-twice --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(node_integer(cluster->nodes[0], "DBSIZE"), 0, "%s", slotctl_output);
     join_again(cluster);

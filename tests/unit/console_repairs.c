@@ -323,6 +323,30 @@ static void forget(int forgotten, unsigned viewers)
     }
 }
 
+/* 7001 has missed the election of 7004, and has forgotten that node. */
+Test(console_repairs, slots_do_not_return_to_a_primary_that_has_forgotten_its_successor)
+{
+    static const char *const slots[] = { "0-5460", "5461-10922", "10923-16383", "0-5460" };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (int viewer = 0; viewer < 5; viewer++) {
+        struct buffer text = { 0 };
+        for (int n = 0; n < 5; n++)
+            if (viewer != 0 || n != 3)
+                buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
+                    fake_cluster_id(n), 7001 + n, 17001 + n, n == viewer ? "myself," : "",
+                    n < 4 ? "master" : "slave", n < 4 ? "-" : fake_cluster_id(viewer == 0 ? 0 : 3),
+                    n + 1, n == 4 || (n == 0 && viewer != 0) ? "" : slots[n]);
+        cr_assert(model_build_view(
+            model, fake_cluster_find(model, 7001 + viewer), buffer_bytes(&text), 1000, 0));
+        buffer_free(&text);
+    }
+    fake_cluster_update(model);
+    const struct finding *twice = fake_cluster_finding(model, "slots-claimed-twice");
+    cr_assert_not_null(twice);
+    cr_expect(strstr(twice->text, "which 7004 owns") != NULL, "%s", twice->text);
+    cr_expect_eq(twice->repair, REPAIR_NONE);
+}
+
 /* Nodes vote only for a replica that they know, of a primary that they know. */
 Test(console_repairs, a_forgotten_primary_that_is_down_is_replaced_without_a_vote)
 {
