@@ -259,7 +259,9 @@ struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text, name = finding_node_name(model, primary);
-    const char *format = "make sure that %s isn't running, and don't start it before the takeover";
+    static const char usual[] =
+        "make sure that %s isn't running, and don't start it before the takeover";
+    const char *format = usual;
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         text_print(name.text, sizeof name.text, "%s%s",
@@ -285,7 +287,11 @@ struct finding_text recovery_describe_alternative(
     } else if (recovery->has_ended && recovery->disk != RECOVERY_DISK_EMPTY) {
         format = "copy the files of %s, and don't start it before the takeover";
     }
-    text_print(text.text, sizeof text.text, format, name.text);
+    size_t len = 0;
+    if (recovery->takes_over && !recovery->has_ended && format != usual)
+        len = text_print(text.text, sizeof text.text,
+            "make sure that %s isn't running, or its later writes are lost; ", name.text);
+    text_print(text.text + len, sizeof text.text - len, format, name.text);
     return text;
 }
 
