@@ -427,6 +427,22 @@ static void lost_sessions_are_reported(void)
 
 TEST_BOTH(console_recovery, lost_sessions_are_reported, CASE_TEST)
 
+Test(console_recovery, missing_keys_are_shown_before_they_count_as_lost, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster->nodes[0];
+    const char *seen = scratch_path("watch");
+    cluster_fill(cluster, "k", KEYS);
+    pid_t watch = slotctl_start(seen, scratch_printf("-p %d --json watch", node_port(node)));
+    wait_until(20000, file_size(seen) > 0);
+    node_kill(node);
+    node_restart(node);
+    cr_expect(wait_for(40000, strstr(file_read(seen, NULL), "keys-missing") != NULL), "%s",
+        file_read(seen, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+}
+
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
 Test(console_recovery, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
 {
