@@ -213,10 +213,14 @@ bool interrupted_find_lost_keys(const struct model *model, struct error *warning
 {
     struct operation_entries entries;
     bool found = false;
+    warning->text[0] = '\0';
     operation_file_read_all(&entries);
-    for (size_t i = 0; i < entries.count && !found; i++)
-        found = interrupted_trace_all(&entries.items[i], model, &(int){ 0 }) == ARRIVAL_LOST &&
-                interrupted_may_have_lost_keys(&entries.items[i], model, warning);
+    for (size_t i = 0; i < entries.count && !found; i++) {
+        const struct operation_entry *entry = &entries.items[i];
+        found = interrupted_trace_all(entry, model, &(int){ 0 }) == ARRIVAL_LOST;
+        if (found || (!entry->running && operation_about_is_of(entry->about, model)))
+            interrupted_may_have_lost_keys(entry, model, warning);
+    }
     operation_file_free_all(&entries);
     return found;
 }

@@ -23,7 +23,8 @@ int interrupted_find_restarted(const struct model *model);
  * had them. If so, sets the warning. */
 bool interrupted_may_have_lost_keys(
     const struct operation_entry *entry, const struct model *model, struct error *warning);
-/* The same for any unfinished operation, if the successor of its target is known to lack writes. */
+/* The same for any unfinished operation, if the successor of its target is known to lack writes. If
+ * that is only possible, returns false, but sets `warning`, which is empty otherwise. */
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning);
 /* False if that can't be told yet, because such a target is down and hasn't been replaced. */
 bool interrupted_check_targets(

@@ -732,7 +732,8 @@ bool plan_check_second_owners(struct plan *plan, const struct model *model,
             finding_node_name(model, second).text, finding_node_name(model, owner).text);
         if (accepted == NULL || !slot_set_has(accepted, s) ||
             !(model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])))
-            return error_set(error, "%s: repair slots-claimed-twice first", risk.text);
+            return error_set(error,
+                "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
         if (!plan->loses_keys)
             plan_note(plan, "%s", risk.text);
         plan->loses_keys = true;
@@ -767,7 +768,7 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
             "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
             "append-only file, so it may have lost keys in any of its slots",
             finding_node_name(model, restarted).text);
-    if (lacks_arrivals)
+    if (warning.text[0] != '\0')
         plan_note(plan, "%s", warning.text);
 }
 

@@ -207,6 +207,7 @@ struct move_atomic {
     int64_t begun_at;        /* client_now() */
     bool is_unconfirmed;     /* the request for its job got no answer, and none was seen to run */
     bool succeeded;          /* its job reports that all of them have moved */
+    bool is_kept;            /* the source still owns some of them */
     bool gave_up;            /* its job was cancelled because it failed repeatedly */
     bool told;               /* the user has been told that its job waits for a replica */
     char reason[320];        /* why they may not have moved */
@@ -343,6 +344,8 @@ void step_move_replicas_begin(struct operation *operation);
 void step_move_replicas_free(struct move_replicas *replicas);
 /* Keys or a slot have arrived at the target. */
 void step_move_replicas_note(struct operation *operation);
+/* A request has failed, but the source may have deleted keys that had arrived. */
+void step_move_replicas_note_unknown(struct operation *operation);
 /* Whether more may arrive. If not, step_move_slot_send and step_move_begin are called later. */
 bool step_move_replicas_keep_up(const struct step_move *move);
 /* Whether a replica has everything, or none had it in time. If not, step_move_begin is called

@@ -167,18 +167,15 @@ void step_atomic_leave_batch(struct operation *operation)
         step_crossing_repeat(operation);
 }
 
-static void step_atomic_on_owned(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+static void step_atomic_conclude(struct operation *operation, bool target_answers)
 {
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
-    if (error == NULL)
-        step_atomic_read_keys(operation, reply, step_atomic_note_moved);
-    operation->whole->has_uncounted |= error != NULL && atomic->succeeded;
+    operation->whole->has_uncounted |= !target_answers && atomic->succeeded;
     for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
         step_atomic_note_moved(operation, slot, 0);
     if (!slot_set_is_empty(&atomic->batch))
-        step_atomic_fail(operation, error == NULL);
+        step_atomic_fail(operation, target_answers);
     int64_t took = client_now() - atomic->begun_at;
     if (took < QUICK_MS && atomic->size < SLOT_COUNT)
         atomic->size *= 2;
@@ -188,6 +185,38 @@ static void step_atomic_on_owned(
         step_atomic_leave_batch(operation);
     else
         step_check_moved(operation);
+}
+
+static void step_atomic_note_kept(struct operation *operation, unsigned slot, int64_t keys)
+{
+    operation->move->atomic.is_kept = true;
+}
+
+/* The target may have failed just after it had taken the slots. */
+static void step_atomic_on_kept(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    atomic->is_kept = false;
+    if (error == NULL)
+        step_atomic_read_keys(operation, reply, step_atomic_note_kept);
+    else
+        step_move_replicas_note_unknown(operation);
+    atomic->succeeded = error == NULL && !atomic->is_kept;
+    step_atomic_conclude(operation, false);
+}
+
+static void step_atomic_on_owned(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    if (error == NULL)
+        step_atomic_read_keys(operation, reply, step_atomic_note_moved);
+    if (reply == NULL && step_atomic_is_redis(operation) && !move->atomic.succeeded &&
+        move->atomic.failure == ATOMIC_AT_TARGET)
+        step_atomic_ask_keys(operation, move->source, step_atomic_on_kept);
+    else
+        step_atomic_conclude(operation, error == NULL);
 }
 
 static void step_atomic_set_reason(

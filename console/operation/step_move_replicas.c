@@ -375,6 +375,12 @@ void step_move_replicas_note(struct operation *operation)
     step_replicas_ask_if_needed(operation);
 }
 
+void step_move_replicas_note_unknown(struct operation *operation)
+{
+    if (step_replicas_may_miss_keys(operation))
+        step_move_replicas_note(operation);
+}
+
 bool step_move_replicas_have_all(struct operation *operation)
 {
     step_replicas_ask_if_needed(operation);

@@ -345,6 +345,9 @@ static void step_slot_on_migrated(
     operation->move->migrating--;
     operation->move->target_silent = reply != NULL && reply_error_is(reply, "IOERR");
     step_held_up(operation, operation->migrate_at);
+    /* Redis and Valkey delete each key for which they have read a reply. */
+    if (reply == NULL || (operation->move->target_silent && strstr(reply->str, "reading") != NULL))
+        step_move_replicas_note_unknown(operation);
     if (step_slot_is_refusal(reply)) {
         step_move_slot_send(operation);
         step_move_refused(slot, error);

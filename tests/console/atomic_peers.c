@@ -440,3 +440,25 @@ Test(atomic_peers, keys_that_a_redis_replica_trims_in_a_failover_are_reported, L
     wait_until(20000, slotctl_finds(scratch_printf("-p %d", port), "slots-open", "problem",
                           "may have deleted the keys"));
 }
+
+/* slotctl is stopped, so that it doesn't see the job succeed. */
+Test(atomic_peers, a_redis_target_that_fails_after_the_handover_is_reported, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard");
+    cluster_fill(cluster, "{b}", 100);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 30000");
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d --yes reshard --to %d --range 3300",
+                                          node_port(source), node_port(target)));
+    wait_until(LIMIT, strstr(node_text(source, "CLUSTER INFO"), "active_tasks:1") != NULL ||
+                          slotctl_has_ended(pid));
+    kill(pid, SIGSTOP);
+    wait_until(LIMIT, cluster_owner_of_slot(cluster, 3300) == target);
+    node_kill(target);
+    kill(pid, SIGCONT);
+    wait_until(LIMIT, slotctl_has_ended(pid));
+    const char *text = file_read(output, NULL);
+    cr_expect(strstr(text, "1 of 1 slots were moved") || strstr(text, "keys moved in"), "%s", text);
+}
