@@ -79,10 +79,8 @@ static bool plan_remove_check_election(const struct model *model, int node, stru
            replica->address.port == 0 || 2 * lost <= voters ||
            error_set(error,
                "neither %s nor most primaries answer. If only the network has failed, they may "
-               "have "
-               "elected it in place of %s, which would then lose later writes. Restore contact "
-               "with "
-               "them first, or add --accept-loss if you know that they are down",
+               "have elected it in place of %s, which would then lose later writes. Restore "
+               "contact with them first, or add --accept-loss if you know that they are down",
                finding_node_name(model, node).text, finding_node_name(model, primary).text);
 }
 

@@ -276,9 +276,8 @@ static void plan_reshard_note_lost_keys(struct plan *plan, const struct model *m
     plan->may_have_lost_keys = true;
     plan_note(plan,
         "warning: keys of %s may be lost. If the target took over during the move, it may have "
-        "deleted "
-        "the keys that had arrived. If its former primary is still down, copy that node's files "
-        "before you start it",
+        "deleted the keys that had arrived. If its former primary is still down, copy that node's "
+        "files before you start it",
         format_slots(&slots).text);
 }
 
