@@ -393,7 +393,7 @@ static int rolling_do_node(struct rolling *rolling)
      * overwrite the files that still have its keys. */
     if (code == CLI_DONE)
         code = cli_check_losses(cli, begun);
-    if (code == CLI_DONE)
+    if (code == CLI_DONE && rolling->done + 1 < rolling->nodes->count)
         rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
     if (!rolling_is_slotd(program) && before.version[0] != '\0')
