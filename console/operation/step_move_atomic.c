@@ -192,6 +192,17 @@ static void step_atomic_note_kept(struct operation *operation, unsigned slot, in
     operation->move->atomic.is_kept = true;
 }
 
+/* A source that has lost its last slots becomes a replica, and then lists those of its primary. */
+static void step_atomic_on_source_role(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes role;
+    if (error != NULL || reply->elements == 0 || !reply_text(reply->element[0], &role) ||
+        !bytes_is(role, "master"))
+        step_move_replicas_note_unknown(operation);
+    step_atomic_conclude(operation, false);
+}
+
 /* The target may have failed just after it had taken the slots. */
 static void step_atomic_on_kept(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -203,7 +214,10 @@ static void step_atomic_on_kept(
     else
         step_move_replicas_note_unknown(operation);
     atomic->succeeded = error == NULL && !atomic->is_kept;
-    step_atomic_conclude(operation, false);
+    if (atomic->is_kept)
+        step_ask_words(operation, node, step_atomic_on_source_role, NULL, "ROLE", NULL);
+    else
+        step_atomic_conclude(operation, false);
 }
 
 static void step_atomic_on_owned(
