@@ -105,3 +105,30 @@ bool majority_permits_votes(const struct model *model, int node, struct error *e
     }
     return true;
 }
+
+bool majority_is_lost(const struct model *model)
+{
+    unsigned voters = 0, lost = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        voters += model->nodes[i]->slot_count > 0;
+        lost += model->nodes[i]->slot_count > 0 && model_node_is_lost(model->nodes[i]);
+    }
+    return 2 * lost > voters;
+}
+
+static bool majority_may_be_cut_off(const struct model_node *node)
+{
+    return model_node_is_lost(node) && node->contact != MODEL_PORT_CLOSED &&
+           node->address.port != 0;
+}
+
+int majority_find_elected(const struct model *model, int primary)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node_id_equal(&node->primary, &model->nodes[primary]->id) &&
+            majority_may_be_cut_off(node))
+            return majority_is_lost(model) ? i : MODEL_NOBODY;
+    }
+    return MODEL_NOBODY;
+}

@@ -27,4 +27,9 @@ bool majority_advise(
  * SCRIPT KILL. If another shard could then elect a stale replica, the error says what to do. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error);
 
+/* Whether most primaries don't answer. They may be on the other side of a partition. */
+bool majority_is_lost(const struct model *model);
+/* A replica of this primary that may be running there, and may have been elected; or MODEL_NOBODY. */
+int majority_find_elected(const struct model *model, int primary);
+
 #endif

@@ -9,6 +9,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
+#include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
@@ -772,6 +773,18 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
         plan_note(plan, "%s", warning.text);
 }
 
+/* A move raises the target's epoch, which can then beat that of its elected successor. */
+static bool plan_build_check_election(const struct model *model, int primary, struct error *error)
+{
+    int replica = majority_find_elected(model, primary);
+    return replica == MODEL_NOBODY ||
+           error_set(error,
+               "neither replica %s nor most primaries answer. They may be electing it in place of "
+               "%s, and a move could then cause the loss of its writes. Restore contact with them "
+               "first",
+               finding_node_name(model, replica).text, finding_node_name(model, primary).text);
+}
+
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     plan_build_note_losses(plan, model);
@@ -780,6 +793,8 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
+            !plan_build_check_election(model, to, error) ||
+            !plan_build_check_election(model, from, error) ||
             !plan_check_redis_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
                                         !plan_build_check_replicas(model, &move, error)))) {

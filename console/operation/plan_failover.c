@@ -213,6 +213,14 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_add_loss(plan, "Another shard may lose keys.");
             plan_note(plan, "it is safer to %s", first.text);
         }
+        int rival = majority_find_elected(model, primary);
+        if (rival != MODEL_NOBODY && rival != replica) {
+            plan_add_loss(plan, "Writes to another replica may be lost.");
+            plan_note(plan,
+                "warning: the primaries that don't answer may have elected %s. Make sure that it "
+                "isn't running, or all writes to it can be lost when the network is back",
+                finding_node_name(model, rival).text);
+        }
         if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)
             plan_note(plan,
                 "warning: the key counts of %s and %s can't be compared, so any keys that the "

@@ -3,6 +3,7 @@
 
 #include "common/slot.h"
 #include "console/model/guard.h"
+#include "console/model/majority.h"
 #include "console/model/open_slots.h"
 #include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
@@ -70,13 +71,8 @@ static bool plan_remove_check_election(const struct model *model, int node, stru
 {
     const struct model_node *replica = model->nodes[node];
     int primary = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
-    unsigned voters = 0, lost = 0;
-    for (size_t i = 0; i < model->node_count; i++) {
-        voters += model->nodes[i]->slot_count > 0;
-        lost += model->nodes[i]->slot_count > 0 && model_node_is_lost(model->nodes[i]);
-    }
     return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
-           replica->address.port == 0 || 2 * lost <= voters ||
+           replica->address.port == 0 || !majority_is_lost(model) ||
            error_set(error,
                "neither %s nor most primaries answer. If only the network has failed, they may "
                "have elected it in place of %s, which would then lose later writes. Restore "

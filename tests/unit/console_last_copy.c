@@ -286,6 +286,21 @@ Test(console_last_copy, a_replica_that_a_silent_majority_may_have_elected_is_not
     expect_plan_refused(plan_remove(model, replica, false, &plan, &error), &error, "elected it");
 }
 
+Test(console_last_copy, a_takeover_warns_of_a_sibling_that_may_have_been_elected)
+{
+    struct plan plan;
+    struct error error;
+    outage_set_replica(model, ALL, "master_link_down_since_seconds:5");
+    for (int port = 7001; port <= 7004; port++)
+        fake_cluster_kill(model, port);
+    model->nodes[fake_cluster_find(model, 7004)]->contact = MODEL_NO_CONNECTION;
+    cr_assert(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
+                  RECOVERY_NO_COPY, &plan, &error),
+        "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "may have elected 7004"), "%s", plan.notes);
+    plan_free(&plan);
+}
+
 Test(console_last_copy, a_replica_of_a_replaced_primary_stands_for_the_successor)
 {
     struct plan plan;
