@@ -25,8 +25,8 @@ const struct cli_command remove_command = {
         "away. The node forgets the cluster and, if it was a replica, deletes its data; the other "
         "nodes forget the node. A node that is down can be removed too. If another node is down, "
         "and thus can't forget it, the removed node gets a new ID. In that case, if the cluster "
-        "has Redis nodes, removing a running node requires --accept-loss. So does removing a "
-        "replica if neither it nor most primaries answer.",
+        "has Redis nodes, removing a running node requires --accept-loss. The option is also "
+        "required to remove an unreachable replica while most primaries are unreachable.",
     .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "remove it even if a member is down; don't reuse its address until that "
                      "member has forgotten it" } },

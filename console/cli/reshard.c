@@ -26,7 +26,7 @@ static bool reshard_read_slots(struct cli *cli, const char *const *values,
     }
     if (values[RESHARD_SLOTS] != NULL && values[RESHARD_REPLACE] != NULL) {
         cli_fail(cli, CLI_USAGE,
-            "--replace needs --range to name the slots whose keys may be overwritten");
+            "--replace requires --range, to specify the slots in which keys may be overwritten");
         return false;
     }
     if (values[RESHARD_SLOTS] != NULL) {

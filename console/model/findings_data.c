@@ -40,7 +40,7 @@ static void findings_find_lost_keys(
     }
 }
 
-/* For the seconds until a replica takes over, or the keys count as lost. */
+/* Shown until a replica takes over, or keys-lost is reported. */
 static void findings_find_missing_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -51,12 +51,12 @@ static void findings_find_missing_keys(
         if (keys == 0 || shard->primary == MODEL_NOBODY)
             continue;
         struct finding *finding = finding_add(findings, row, model, shard->primary,
-            "%s, the primary of shard %s, lacks %s after a restart or a failover",
+            "%s, the primary of shard %s, is missing %s after a restart or failover",
             finding_node_name(model, shard->primary).text, shard->letter, format_keys(&text, keys));
         finding->once = true;
-        finding_advise(finding,
-            "look at the findings again now. If a replica still has the keys, follow the advice of "
-            "last-copy before it synchronizes; if none has, this becomes keys-lost");
+        finding_advise(finding, "check the findings again now. If last-copy is listed, a replica "
+                                "still has the keys: follow its advice before that replica "
+                                "synchronizes. Otherwise, keys-lost will be reported");
     }
 }
 
@@ -153,10 +153,10 @@ static void findings_find_last_copy(
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
-        finding->once = true; /* its end may be the loss of the keys */
+        finding->once = true; /* never "resolved": it also ends if the keys are lost */
         if (!model_node_is_slotd(model->nodes[i]) && primary->shard >= 0 &&
             lost_keys_count_pending(model, &model->shards[primary->shard]) > 0)
-            finding->since = model->merged_at - LAST_COPY_MS; /* only seconds are left */
+            finding->since = model->merged_at - LAST_COPY_MS; /* show it at once */
         bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {

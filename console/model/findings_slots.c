@@ -376,10 +376,10 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     const struct address *address = &model->nodes[second]->address;
     if (is_unknown && !forgotten) /* it can't give slots to a node that it doesn't know */
         finding_advise(finding,
-            "%s has forgotten the owner, so its data may be outdated. Keep clients away from it, "
-            "and save its data: redis-cli -h %s -p %u --rdb FILE. Then run CLUSTER MEET on it with "
-            "the address of %s. slotctl restore FILE --missing adds the keys that only it had, but "
-            "also brings back deleted ones",
+            "%s has forgotten the owner of these slots, so its data may be stale. Keep clients "
+            "away from it, and back it up: redis-cli -h %s -p %u --rdb FILE. Then run CLUSTER MEET "
+            "on it with the address of %s. Afterwards, slotctl restore FILE --missing restores any "
+            "missing keys, including deleted ones",
             finding_node_name(model, second).text, address->ip, address->port,
             finding_node_name(model, owner).text);
     else

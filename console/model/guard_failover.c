@@ -34,14 +34,13 @@ bool guard_check_keepers(const struct model *model, int primary, int successor, 
         return true;
     bool is_rival =
         successor != MODEL_NOBODY && model_keeps_skipped_writes(model, model->nodes[successor]);
-    return error_set(error,
-        "%s. After a failover to another node, slotctl could no longer detect this. %s",
+    return error_set(error, "%s. A failover to another node would hide this from slotctl. %s",
         recovery_describe_surplus(model, keeper).text,
         model->nodes[keeper]->contact != MODEL_ANSWERED
             ? "It doesn't answer: copy its files, and start it again. If nobody needs these "
               "writes, run CONFIG RESETSTAT on the primary"
-        : is_rival ? "Compare the replicas' data, then fail over to the one that has these writes, "
-                     "with --accept-loss"
+        : is_rival ? "Compare the replicas' data, then use --accept-loss to fail over to the one "
+                     "that has these writes"
                    : "Run slotctl check to see how to keep these writes");
 }
 

@@ -12,7 +12,8 @@ struct model_shard_keys;
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
 /* Whether a shard lacks keys that will be logged as lost unless a replica takes over soon. */
 bool lost_keys_are_in_doubt(const struct model *model);
-/* How many keys this shard lacks in that way; 0 if clients may have deleted them. */
+/* The keys that this shard is missing, but that aren't logged as lost yet. 0 if clients may have
+ * deleted them. */
 int64_t lost_keys_count_pending(const struct model *model, const struct model_shard *shard);
 
 enum lost_keys_result {

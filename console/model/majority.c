@@ -122,7 +122,7 @@ static bool majority_may_be_cut_off(const struct model_node *node)
            node->address.port != 0;
 }
 
-int majority_find_elected(const struct model *model, int primary)
+int majority_find_cut_off_replica(const struct model *model, int primary)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];

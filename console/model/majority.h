@@ -29,7 +29,7 @@ bool majority_permits_votes(const struct model *model, int node, struct error *e
 
 /* Whether most primaries don't answer. They may be on the other side of a partition. */
 bool majority_is_lost(const struct model *model);
-/* A replica of this primary that may be running there, and may have been elected; or MODEL_NOBODY. */
-int majority_find_elected(const struct model *model, int primary);
+/* If so, an unreachable replica of this primary that they may have elected; or MODEL_NOBODY. */
+int majority_find_cut_off_replica(const struct model *model, int primary);
 
 #endif

@@ -37,10 +37,10 @@ bool open_slots_check_replicas(const struct model *model, int primary, struct er
 /* Such a replica that doesn't know that its primary is importing the slot; or MODEL_NOBODY. */
 int open_slots_unaware_replica(const struct model *model, unsigned slot);
 
-/* Whether the node is Redis 8.4 or later, which never learns of an import as a replica. When it takes
- * over, it deletes such keys only in the slots of its primary's latest atomic migration. */
+/* Whether the node is Redis 8.4 or later. When such a replica takes over, it deletes the imported keys
+ * of slots that were part of its primary's latest atomic migration. */
 bool open_slots_trims_if_promoted(const struct model *model, int replica);
-/* Whether the slot is migrating to a node that may have been a replica of either kind. */
+/* Whether the slot is migrating to a node that may have deleted its keys in a promotion. */
 bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot);
 
 #endif

@@ -290,7 +290,8 @@ struct finding_text recovery_describe_alternative(
     size_t len = 0;
     if (recovery->takes_over && !recovery->has_ended && format != usual)
         len = text_print(text.text, sizeof text.text,
-            "make sure that %s isn't running, or its later writes are lost; ", name.text);
+            "make sure that %s isn't running, or any further writes to it will be lost; ",
+            name.text);
     text_print(text.text + len, sizeof text.text - len, format, name.text);
     return text;
 }

@@ -57,9 +57,10 @@ enum arrival { ARRIVAL_SAFE, ARRIVAL_UNKNOWN, ARRIVAL_LOST, ARRIVAL_PENDING };
 
 /* Whether a successor has what the target received beyond the recorded position: there was nothing,
  * or the target's process now follows it after a partial resynchronization. */
-static bool interrupted_has_rest(const struct model *model, int target, const json_t *position)
+static bool interrupted_has_later_writes(
+    const struct model *model, int target, const json_t *position)
 {
-    const char *run_id = json_string_value(json_object_get(position, "more_in"));
+    const char *run_id = json_string_value(json_object_get(position, "run_id"));
     const char *replid = json_string_value(json_object_get(position, "replid"));
     const struct model_node *node = target != MODEL_NOBODY ? model->nodes[target] : NULL;
     return run_id == NULL ||
@@ -83,10 +84,10 @@ static enum arrival interrupted_trace(
         if (strcmp(primary->figures.replid, replid) == 0)
             return ARRIVAL_SAFE;
         if (strcmp(primary->figures.replid2, replid) == 0) {
-            bool has_rest = interrupted_has_rest(model, *node, position);
+            bool has_later_writes = interrupted_has_later_writes(model, *node, position);
             *node = i;
             return primary->figures.second_offset <= needed ? ARRIVAL_LOST
-                   : has_rest                               ? ARRIVAL_SAFE
+                   : has_later_writes                       ? ARRIVAL_SAFE
                                                             : ARRIVAL_UNKNOWN;
         }
     }
@@ -185,7 +186,7 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
 }
 
 /* uptime_in_seconds may be up to one second too low, so this assumes the earliest possible start. */
-static bool interrupted_has_restarted(
+static bool interrupted_has_later_writesarted(
     const struct operation_entry *entry, const struct model_node *node)
 {
     const json_t *began = json_object_get(entry->state, "first_started");
@@ -202,7 +203,7 @@ int interrupted_find_restarted(const struct model *model)
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         for (int n = 0; n < (int)model->node_count; n++)
-            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]) &&
+            if (interrupted_has_later_writesarted(&entries.items[i], model->nodes[n]) &&
                 !operation_about_is_reached(entries.items[i].about, model))
                 found = n;
     operation_file_free_all(&entries);

@@ -776,12 +776,11 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
 /* A move raises the target's epoch, which can then beat that of its elected successor. */
 static bool plan_build_check_election(const struct model *model, int primary, struct error *error)
 {
-    int replica = majority_find_elected(model, primary);
+    int replica = majority_find_cut_off_replica(model, primary);
     return replica == MODEL_NOBODY ||
            error_set(error,
-               "neither replica %s nor most primaries answer. They may be electing it in place of "
-               "%s, and a move could then cause the loss of its writes. Restore contact with them "
-               "first",
+               "replica %s and most primaries are unreachable. If they elect it to replace %s, "
+               "this move could cause writes to be lost. Restore the connection to them first",
                finding_node_name(model, replica).text, finding_node_name(model, primary).text);
 }
 

@@ -213,12 +213,12 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_add_loss(plan, "Another shard may lose keys.");
             plan_note(plan, "it is safer to %s", first.text);
         }
-        int rival = majority_find_elected(model, primary);
+        int rival = majority_find_cut_off_replica(model, primary);
         if (rival != MODEL_NOBODY && rival != replica) {
             plan_add_loss(plan, "Writes to another replica may be lost.");
             plan_note(plan,
-                "warning: the primaries that don't answer may have elected %s. Make sure that it "
-                "isn't running, or all writes to it can be lost when the network is back",
+                "warning: the unreachable primaries may have elected %s. Make sure that it isn't "
+                "running, or all writes to it may be lost when the partition heals",
                 finding_node_name(model, rival).text);
         }
         if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)

@@ -112,9 +112,9 @@ void plan_method_note_risks(struct plan *plan, const struct model *model)
         if (model_find_replica(model, to, open_slots_trims_if_promoted) != MODEL_NOBODY &&
             (wants_keys ||
                 plan_method_choose(plan, step, model, NULL).commands == MIGRATION_NONE)) {
-            plan_note(plan, "warning: if a Redis target fails over during a move with MIGRATE, its "
-                            "replica deletes the keys that have arrived in open slots, provided "
-                            "that the target's latest atomic migration included these slots");
+            plan_note(plan, "warning: if these slots were part of the target's latest atomic "
+                            "migration and the target fails over during this move, Redis deletes "
+                            "the keys already moved into open slots");
             return;
         }
     }

@@ -17,7 +17,7 @@ struct plan_method plan_method_choose(const struct plan *plan, const struct plan
 
 /* Sets plan->method. */
 void plan_method_describe(struct plan *plan, const struct model *model);
-/* Adds a note if a move with MIGRATE is exposed to open_slots_trims_if_promoted. */
+/* Warns if a failover of a target could delete keys moved with MIGRATE; see open_slots.h. */
 void plan_method_note_risks(struct plan *plan, const struct model *model);
 
 #endif

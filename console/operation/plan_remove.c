@@ -74,9 +74,10 @@ static bool plan_remove_check_election(const struct model *model, int node, stru
     return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
            replica->address.port == 0 || !majority_is_lost(model) ||
            error_set(error,
-               "neither %s nor most primaries answer. If only the network has failed, they may "
-               "have elected it in place of %s, which would then lose later writes. Restore "
-               "contact with them first, or add --accept-loss if you know that they are down",
+               "%s and most primaries are unreachable. If this is a network partition, they may "
+               "have elected it to replace %s, and removing it would cause writes to be lost. "
+               "Restore the connection to them first, or add --accept-loss if you know that they "
+               "are down",
                finding_node_name(model, node).text, finding_node_name(model, primary).text);
 }
 

@@ -161,8 +161,8 @@ bool plan_repair(const struct model *model, const struct finding *finding,
     if (!plan_repair_make(&repair))
         return false;
     if (repair.is_partial)
-        plan_note(plan, "this plan covers only the slots that you have named; the others need a "
-                        "repair of their own");
+        plan_note(plan,
+            "this plan covers only the specified slots; the others must be repaired separately");
     return true;
 }
 

@@ -61,7 +61,7 @@ static bool plan_repair_announce_owner(const struct repair *repair, int from, in
     if (repair->is_partial)
         return error_set(repair->error,
             "%s has missed a failover, so these slots must be repaired together: first run slotctl "
-            "fix slots-open without naming any slots",
+            "fix slots-open without specifying slots",
             finding_node_name(model, from).text);
     plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
     return true;

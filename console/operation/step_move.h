@@ -122,11 +122,11 @@ struct move_replicas {
     unsigned asked;               /* `arrived` when the current query began; 0: there is none */
     unsigned asking;              /* `arrived` when the target was last asked; 0: it has answered */
     char replid[NODE_ID_LEN + 1]; /* in the operation's file; empty: nothing was recorded */
-    int64_t recorded_offset;
-    int64_t offset;     /* that a replica must have reached; -1: not known yet */
-    int64_t since;      /* client_now() when the query began */
-    int look_ms;        /* until it is repeated */
-    bool told, gave_up; /* the user knows of the wait; it took too long */
+    int64_t recorded_offset;      /* in that file */
+    int64_t offset;               /* that a replica must have reached; -1: not known yet */
+    int64_t since;                /* client_now() when the query began */
+    int look_ms;                  /* until it is repeated */
+    bool told, gave_up;           /* the user knows of the wait; it took too long */
     struct event *timer;
     struct move_replica {
         struct operation *operation;
@@ -207,7 +207,7 @@ struct move_atomic {
     int64_t begun_at;        /* client_now() */
     bool is_unconfirmed;     /* the request for its job got no answer, and none was seen to run */
     bool succeeded;          /* its job reports that all of them have moved */
-    bool is_kept;            /* the source still owns some of them */
+    bool source_owns;        /* the source still owns some of them */
     bool gave_up;            /* its job was cancelled because it failed repeatedly */
     bool told;               /* the user has been told that its job waits for a replica */
     char reason[320];        /* why they may not have moved */
@@ -345,7 +345,7 @@ void step_move_replicas_free(struct move_replicas *replicas);
 /* Keys or a slot have arrived at the target. */
 void step_move_replicas_note(struct operation *operation);
 /* A request has failed, but the source may have deleted keys that had arrived. */
-void step_move_replicas_note_unknown(struct operation *operation);
+void step_move_replicas_note_possible(struct operation *operation);
 /* Whether more may arrive. If not, step_move_slot_send and step_move_begin are called later. */
 bool step_move_replicas_keep_up(const struct step_move *move);
 /* Whether a replica has everything, or none had it in time. If not, step_move_begin is called

@@ -187,9 +187,9 @@ static void step_atomic_conclude(struct operation *operation, bool target_answer
         step_check_moved(operation);
 }
 
-static void step_atomic_note_kept(struct operation *operation, unsigned slot, int64_t keys)
+static void step_atomic_note_source_slot(struct operation *operation, unsigned slot, int64_t keys)
 {
-    operation->move->atomic.is_kept = true;
+    operation->move->atomic.source_owns = true;
 }
 
 /* A source that has lost its last slots becomes a replica, and then lists those of its primary. */
@@ -199,22 +199,22 @@ static void step_atomic_on_source_role(
     struct bytes role;
     if (error != NULL || reply->elements == 0 || !reply_text(reply->element[0], &role) ||
         !bytes_is(role, "master"))
-        step_move_replicas_note_unknown(operation);
+        step_move_replicas_note_possible(operation);
     step_atomic_conclude(operation, false);
 }
 
 /* The target may have failed just after it had taken the slots. */
-static void step_atomic_on_kept(
+static void step_atomic_on_source_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct move_atomic *atomic = &operation->move->atomic;
-    atomic->is_kept = false;
+    atomic->source_owns = false;
     if (error == NULL)
-        step_atomic_read_keys(operation, reply, step_atomic_note_kept);
+        step_atomic_read_keys(operation, reply, step_atomic_note_source_slot);
     else
-        step_move_replicas_note_unknown(operation);
-    atomic->succeeded = error == NULL && !atomic->is_kept;
-    if (atomic->is_kept)
+        step_move_replicas_note_possible(operation);
+    atomic->succeeded = error == NULL && !atomic->source_owns;
+    if (atomic->source_owns)
         step_ask_words(operation, node, step_atomic_on_source_role, NULL, "ROLE", NULL);
     else
         step_atomic_conclude(operation, false);
@@ -228,7 +228,7 @@ static void step_atomic_on_owned(
         step_atomic_read_keys(operation, reply, step_atomic_note_moved);
     if (reply == NULL && step_atomic_is_redis(operation) && !move->atomic.succeeded &&
         move->atomic.failure == ATOMIC_AT_TARGET)
-        step_atomic_ask_keys(operation, move->source, step_atomic_on_kept);
+        step_atomic_ask_keys(operation, move->source, step_atomic_on_source_slots);
     else
         step_atomic_conclude(operation, error == NULL);
 }

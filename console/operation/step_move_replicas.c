@@ -71,13 +71,13 @@ static bool step_replicas_may_miss_keys(const struct operation *operation)
 
 /* Writes the recorded position to the operation's file. Unless it is final, more keys may follow
  * without a record, because slotctl or the target can be killed at any time. Then only the target's
- * process, which "more_in" identifies, can show that a successor has them. */
+ * process, which "run_id" identifies, can show that a successor has them. */
 static void step_replicas_record(struct operation *operation, bool is_final)
 {
     const struct move_replicas *replicas = &operation->move->replicas;
     const struct plan_node *target = &operation->plan.nodes[operation->move->target];
     json_t *position = json_pack("{s:s,s:I,s:s*}", "replid", replicas->replid, "offset",
-        (json_int_t)replicas->recorded_offset, "more_in",
+        (json_int_t)replicas->recorded_offset, "run_id",
         !is_final && step_replicas_may_miss_keys(operation) ? target->run_id : NULL);
     operation_file_set_unconfirmed(step_file(operation->whole), &target->id, position);
 }
@@ -89,8 +89,9 @@ static void step_replicas_remove_record(struct operation *operation)
             step_file(operation->whole), &operation->plan.nodes[operation->move->target].id, NULL);
 }
 
-/* Of several replicas, one that is behind may be elected. */
-static bool step_replicas_all_have_all(const struct operation *operation)
+/* Whether any successor would have all arrivals. Of several replicas, one that is behind may be
+ * elected. */
+static bool step_replicas_are_in_sync(const struct operation *operation)
 {
     const struct move_replicas *replicas = &operation->move->replicas;
     return replicas->confirmed == replicas->arrived && step_replicas_count(operation) <= 1;
@@ -126,7 +127,7 @@ static void step_replicas_end_query(struct operation *operation, bool is_safe)
     event_del(replicas->timer);
     if (is_safe)
         replicas->confirmed = replicas->asked;
-    if (step_replicas_all_have_all(operation) && !step_replicas_may_miss_keys(operation))
+    if (step_replicas_are_in_sync(operation) && !step_replicas_may_miss_keys(operation))
         step_replicas_remove_record(operation);
     replicas->safe = replicas->asked;
     replicas->asked = 0;
@@ -375,7 +376,7 @@ void step_move_replicas_note(struct operation *operation)
     step_replicas_ask_if_needed(operation);
 }
 
-void step_move_replicas_note_unknown(struct operation *operation)
+void step_move_replicas_note_possible(struct operation *operation)
 {
     if (step_replicas_may_miss_keys(operation))
         step_move_replicas_note(operation);
@@ -399,7 +400,7 @@ void step_move_replicas_finish(struct operation *operation)
     bool is_unaffected =
         replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0);
     /* If the move is failing, a failure of the target may not have shown yet. */
-    if (is_unaffected || step_replicas_all_have_all(operation) ||
+    if (is_unaffected || step_replicas_are_in_sync(operation) ||
         (!has_lost_target && !is_lagging && !move->failing))
         step_replicas_remove_record(operation);
     else if (replicas->recorded == replicas->arrived)

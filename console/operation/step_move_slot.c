@@ -347,7 +347,7 @@ static void step_slot_on_migrated(
     step_held_up(operation, operation->migrate_at);
     /* Redis and Valkey delete each key for which they have read a reply. */
     if (reply == NULL || (operation->move->target_silent && strstr(reply->str, "reading") != NULL))
-        step_move_replicas_note_unknown(operation);
+        step_move_replicas_note_possible(operation);
     if (step_slot_is_refusal(reply)) {
         step_move_slot_send(operation);
         step_move_refused(slot, error);
