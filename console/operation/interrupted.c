@@ -186,7 +186,7 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
 }
 
 /* uptime_in_seconds may be up to one second too low, so this assumes the earliest possible start. */
-static bool interrupted_has_later_writesarted(
+static bool interrupted_has_restarted(
     const struct operation_entry *entry, const struct model_node *node)
 {
     const json_t *began = json_object_get(entry->state, "first_started");
@@ -203,7 +203,7 @@ int interrupted_find_restarted(const struct model *model)
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         for (int n = 0; n < (int)model->node_count; n++)
-            if (interrupted_has_later_writesarted(&entries.items[i], model->nodes[n]) &&
+            if (interrupted_has_restarted(&entries.items[i], model->nodes[n]) &&
                 !operation_about_is_reached(entries.items[i].about, model))
                 found = n;
     operation_file_free_all(&entries);
