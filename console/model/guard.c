@@ -3,6 +3,7 @@
 #include "common/text.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
+#include "console/model/majority.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include <string.h>
@@ -399,6 +400,17 @@ static bool guard_check_follow(
            guard_check_overwrite(model, request, error);
 }
 
+/* A move raises the target's epoch, which can then beat that of its elected successor. */
+static bool guard_check_election(const struct model *model, int primary, struct error *error)
+{
+    int replica = majority_find_cut_off_replica(model, primary);
+    return replica == MODEL_NOBODY ||
+           error_set(error,
+               "replica %s and most primaries are unreachable. If they elect it to replace %s, "
+               "this move could cause writes to be lost. Restore the connection to them first",
+               finding_node_name(model, replica).text, finding_node_name(model, primary).text);
+}
+
 /* Without INFO, a node would seem to have no keys and no limits. index may be MODEL_NOBODY. */
 static bool guard_check_polled(const struct model *model, int index, struct error *error)
 {
@@ -420,6 +432,9 @@ bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
     int node = request->node, peer = request->peer;
+    if (request->action == GUARD_JOIN || request->action == GUARD_MEET ||
+        request->action == GUARD_RAISE_EPOCH)
+        return guard_check_claims(model, request, error);
     bool has_peer = request->action != GUARD_DISCARD && request->action != GUARD_RETIRE;
     if (request->action != GUARD_TAKE_OVER && (has_peer || !model->nodes[node]->replica) &&
         (!guard_check_polled(model, node, error) ||
@@ -443,6 +458,8 @@ bool guard_permits(
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&
                guard_check_last_copy(model, node, error) &&
+               guard_check_election(model, node, error) &&
+               guard_check_election(model, peer, error) &&
                clocks_check_move(model, node, peer, error);
     if (request->action == GUARD_RETIRE)
         return guard_check_retire(model, node, error);

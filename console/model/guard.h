@@ -1,9 +1,10 @@
-/* The one check before a node is emptied, reset, restarted, demoted or promoted, and before
- * slots move: could that lose keys that only one node has? It is based on recovery.h. Plans run it
+/* The one check before a node is emptied, reset, restarted, demoted or promoted, before nodes meet,
+ * and before slots move: could that lose keys that only one node has? It is based on recovery.h. Plans run it
  * when they are made, and operations run it again immediately before each such step. */
 #ifndef CONSOLE_MODEL_GUARD_H
 #define CONSOLE_MODEL_GUARD_H
 
+#include "console/model/finding.h"
 #include "console/model/recovery.h"
 
 enum guard_action {
@@ -14,21 +15,27 @@ enum guard_action {
     GUARD_TAKE_OVER, /* the node takes over from the peer without the peer's consent */
     GUARD_MOVE,      /* the node receives slots from the shard of the peer */
     GUARD_RETIRE,    /* the node will be restarted or removed, after a failover if it needs one */
+    GUARD_JOIN,      /* a node is added to the cluster, or returns to it with a new ID */
+    GUARD_MEET,      /* members of the cluster meet again */
+    GUARD_RAISE_EPOCH, /* a node gets the highest config epoch */
 };
 
 struct guard_request {
     enum guard_action action;
-    int node, peer; /* indexes in model->nodes; GUARD_DISCARD and GUARD_RETIRE have no peer */
+    int node, peer; /* indexes in model->nodes, if the action names them */
     /* For GUARD_TAKE_OVER, what the user has agreed to: the least data that the node must have,
      * whether the peer has to be lost or empty, and whether a replica that is down may have more
-     * than the node, the node may evict keys, or an election in another shard may lose some
-     * (majority.h). For GUARD_OVERWRITE, accepts_loss: key counts may stand in for offsets. */
+     * than the node or may have been elected, the node may evict keys, or an election in another
+     * shard may lose some (majority.h). For GUARD_OVERWRITE, accepts_loss: key counts may stand in for offsets. */
     enum recovery_copy copy;
     bool peer_lost, peer_empty, accepts_loss;
     /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If
      * guard_may_empty, the caller has just counted its keys (model_key_count_start_at). */
     const struct slot_set *leaving;
     int64_t strays; /* for GUARD_TAKE_OVER: how many the node may delete (recovery_count_strays) */
+    /* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: the slots in which one of two owners may
+     * delete its keys, if one of them is lost. NULL: none. */
+    const struct slot_set *accepted;
 };
 
 /* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error
@@ -76,10 +83,17 @@ bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 
+/* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: which node would delete keys. Empty if
+ * guard_permits the request. */
+struct finding_text guard_describe_claims(
+    const struct model *model, const struct guard_request *request);
+
 /* --- parts of guard_permits, for guard*.c only; nodes are indexes in the model --- */
 
 /* The primary of a replica; MODEL_NOBODY if the node is none, or the model lacks its primary. */
 int guard_primary_of(const struct model *model, int node);
+bool guard_check_claims(
+    const struct model *model, const struct guard_request *request, struct error *error);
 bool guard_check_retire(const struct model *model, int node, struct error *error);
 bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error);

@@ -1,5 +1,6 @@
 #include "console/model/majority.h"
 
+#include "common/text.h"
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 
@@ -131,4 +132,14 @@ int majority_find_cut_off_replica(const struct model *model, int primary)
             return majority_is_lost(model) ? i : MODEL_NOBODY;
     }
     return MODEL_NOBODY;
+}
+
+struct finding_text majority_describe_rival(const struct model *model, int replica)
+{
+    struct finding_text text;
+    text_print(text.text, sizeof text.text,
+        "the unreachable primaries may have elected %s. Make sure that it isn't running, or all "
+        "writes to it may be lost when the partition heals",
+        finding_node_name(model, replica).text);
+    return text;
 }

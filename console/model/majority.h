@@ -4,6 +4,7 @@
 #ifndef CONSOLE_MODEL_MAJORITY_H
 #define CONSOLE_MODEL_MAJORITY_H
 
+#include "console/model/finding.h"
 #include "console/model/model.h"
 
 /* The shards in which only the lack of votes prevents an election that could lose more than the
@@ -31,5 +32,7 @@ bool majority_permits_votes(const struct model *model, int node, struct error *e
 bool majority_is_lost(const struct model *model);
 /* If so, an unreachable replica of this primary that they may have elected; or MODEL_NOBODY. */
 int majority_find_cut_off_replica(const struct model *model, int primary);
+/* What to do about that replica before another one takes over. */
+struct finding_text majority_describe_rival(const struct model *model, int replica);
 
 #endif

@@ -114,6 +114,7 @@ struct plan {
     enum plan_failover_mode mode; /* of a failover */
     bool accepts_loss;            /* of a failover: it needs --accept-loss, and was given it */
     bool loses_keys;              /* the user has accepted that */
+    struct slot_set accepted;     /* of a repair: see guard_request */
     bool may_have_lost_keys;      /* keys of its slots may be lost already; the notes say so */
     bool evicts;                  /* see plan_would_evict; the notes say so */
     enum plan_eviction eviction;

@@ -227,7 +227,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
             return false;
         }
     }
-    if (!plan_check_second_owners(plan, model, NULL, error)) {
+    if (!guard_permits(model, &(struct guard_request){ GUARD_JOIN }, error)) {
         plan_free(plan);
         return false;
     }

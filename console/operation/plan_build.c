@@ -9,7 +9,6 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
-#include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
@@ -721,27 +720,6 @@ static void plan_build_note_absent_replicas(
     }
 }
 
-bool plan_check_second_owners(struct plan *plan, const struct model *model,
-    const struct slot_set *accepted, struct error *error)
-{
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
-        if (second == MODEL_NOBODY)
-            continue;
-        struct error risk;
-        error_set(&risk, "%s would delete its keys in slots that it claims but %s owns",
-            finding_node_name(model, second).text, finding_node_name(model, owner).text);
-        if (accepted == NULL || !slot_set_has(accepted, s) ||
-            !(model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])))
-            return error_set(error,
-                "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
-        if (!plan->loses_keys)
-            plan_note(plan, "%s", risk.text);
-        plan->loses_keys = true;
-    }
-    return true;
-}
-
 bool plan_check_redis_leftovers(
     const struct model *model, int target, const struct slot_set *merged, struct error *error)
 {
@@ -773,17 +751,6 @@ static void plan_build_note_losses(struct plan *plan, const struct model *model)
         plan_note(plan, "%s", warning.text);
 }
 
-/* A move raises the target's epoch, which can then beat that of its elected successor. */
-static bool plan_build_check_election(const struct model *model, int primary, struct error *error)
-{
-    int replica = majority_find_cut_off_replica(model, primary);
-    return replica == MODEL_NOBODY ||
-           error_set(error,
-               "replica %s and most primaries are unreachable. If they elect it to replace %s, "
-               "this move could cause writes to be lost. Restore the connection to them first",
-               finding_node_name(model, replica).text, finding_node_name(model, primary).text);
-}
-
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     plan_build_note_losses(plan, model);
@@ -792,8 +759,6 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error) ||
-            !plan_build_check_election(model, to, error) ||
-            !plan_build_check_election(model, from, error) ||
             !plan_check_redis_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
                                         !plan_build_check_replicas(model, &move, error)))) {

@@ -55,10 +55,5 @@ void plan_add_loss(struct plan *plan, const char *sentence);
 
 /* Whether a node of the plan would evict keys to make room for all that it receives. */
 bool plan_build_evicts_at(const struct plan *plan, const struct model *model, int target);
-/* Fails if two nodes claim a slot, because a MEET or a new epoch could make one of them delete its
- * keys. accepted: slots in which the user allows that, or NULL. It applies only if one of the two
- * nodes is lost; otherwise the repair of slots-claimed-twice can keep the keys. */
-bool plan_check_second_owners(struct plan *plan, const struct model *model,
-    const struct slot_set *accepted, struct error *error);
 
 #endif

@@ -214,12 +214,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "it is safer to %s", first.text);
         }
         int rival = majority_find_cut_off_replica(model, primary);
-        if (rival != MODEL_NOBODY && rival != replica) {
+        if (rival != MODEL_NOBODY) {
             plan_add_loss(plan, "Writes to another replica may be lost.");
-            plan_note(plan,
-                "warning: the unreachable primaries may have elected %s. Make sure that it isn't "
-                "running, or all writes to it may be lost when the partition heals",
-                finding_node_name(model, rival).text);
+            plan_note(plan, "warning: %s", majority_describe_rival(model, rival).text);
         }
         if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)
             plan_note(plan,
@@ -235,7 +232,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         plan->steps[0].accepts_loss =
             accepts_loss &&
-            (endangers || is_replaced ||
+            (endangers || is_replaced || rival != MODEL_NOBODY ||
                 !guard_check_other_members(model, replica, primary, &first) ||
                 recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =

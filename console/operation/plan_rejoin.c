@@ -438,7 +438,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
         return error_set(error, "%s:%u is known under another address", address->ip, address->port);
     const struct model_node *node = model->nodes[rejoin.node];
     rejoin.view = plan_rejoin_find_view(&rejoin);
-    if (!plan_rejoin_check_node(&rejoin))
+    if (!plan_rejoin_check_node(&rejoin) ||
+        !guard_permits(model, &(struct guard_request){ GUARD_JOIN }, error))
         return false;
     rejoin.taken = model_view_slots(&node->view, &node->id);
     if (node->view.line_count > 1 && (node->replica || !slot_set_is_empty(&rejoin.taken)))

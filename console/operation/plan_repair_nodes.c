@@ -2,6 +2,7 @@
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/findings.h"
+#include "console/model/guard.h"
 #include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/recovery_text.h"
@@ -29,6 +30,10 @@ bool plan_repair_failover(const struct repair *repair)
         recovery_describe_alternative(model, primary, &recovery).text);
     if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
         return false;
+    int rival = majority_find_cut_off_replica(model, primary);
+    if (rival != MODEL_NOBODY &&
+        !plan_repair_may_lose(repair, majority_describe_rival(model, rival).text))
+        return false;
     bool loses = repair->plan->loses_keys || majority_endangers_others(model, primary, NULL, NULL);
     bool possible = plan_failover_lossy(model, replica,
         recovery.can_be_elected ? PLAN_FAILOVER_FORCE : PLAN_FAILOVER_TAKEOVER, RECOVERY_NO_COPY,
@@ -37,13 +42,27 @@ bool plan_repair_failover(const struct repair *repair)
     return possible;
 }
 
+static bool plan_repair_check_claims(const struct repair *repair, enum guard_action action)
+{
+    struct guard_request request = { .action = action };
+    struct finding_text risk = guard_describe_claims(repair->model, &request);
+    if (risk.text[0] == '\0')
+        return true;
+    request.accepted = repair->accepted.slots;
+    if (!guard_permits(repair->model, &request, repair->error))
+        return false;
+    plan_note(repair->plan, "%s", risk.text);
+    repair->plan->loses_keys = true;
+    repair->plan->accepted = *request.accepted;
+    return true;
+}
+
 bool plan_repair_epoch(const struct repair *repair)
 {
     int node = model_find_id(repair->model, &repair->finding->repair_node);
     if (node == MODEL_NOBODY || model_node_is_lost(repair->model->nodes[node]))
         return error_set(repair->error, "the node doesn't answer");
-    if (!plan_check_second_owners(
-            repair->plan, repair->model, repair->accepted.slots, repair->error))
+    if (!plan_repair_check_claims(repair, GUARD_RAISE_EPOCH))
         return false;
     plan_add_step(repair->plan, PLAN_BUMP_EPOCH, plan_add_node(repair->plan, repair->model, node),
         PLAN_NO_NODE);
@@ -67,8 +86,7 @@ bool plan_repair_meet(const struct repair *repair)
     int stranger = model_find_id(model, &repair->finding->repair_node);
     if (stranger == MODEL_NOBODY || model_node_is_lost(model->nodes[stranger]))
         return error_set(repair->error, "the node doesn't answer");
-    if (!plan_check_second_owners(
-            repair->plan, repair->model, repair->accepted.slots, repair->error))
+    if (!plan_repair_check_claims(repair, GUARD_MEET))
         return false;
     int primary = plan_primary_of(model, stranger);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 &&

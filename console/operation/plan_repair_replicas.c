@@ -1,5 +1,6 @@
 /* Repairs of replication. */
 #include "console/model/findings.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
 #include "console/model/replica_json.h"
@@ -88,7 +89,7 @@ static bool plan_repair_add_full_sync(
             "%s must be emptied for a full sync, and could then be elected without keys, because "
             "its cluster-replica-validity-factor is 0. Raise it with CONFIG SET first",
             finding_node_name(model, replica).text);
-    if (!plan_check_second_owners(plan, model, NULL, error))
+    if (!guard_permits(model, &(struct guard_request){ GUARD_MEET }, error))
         return false;
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     enum model_saving saving = model_node_saving(model->nodes[primary]);

@@ -23,6 +23,8 @@ static const struct {
     [PLAN_LOGIN] = { true, GUARD_OVERWRITE }, /* the replica synchronizes afterwards */
     [PLAN_FAILOVER_STEP] = { true, GUARD_TAKE_OVER },
     [PLAN_MOVE] = { true, GUARD_MOVE },
+    [PLAN_MEET] = { true, GUARD_MEET },
+    [PLAN_BUMP_EPOCH] = { true, GUARD_RAISE_EPOCH },
 };
 
 static bool step_guard_permits(
@@ -54,6 +56,9 @@ static bool step_guard_is_needed(const struct operation *operation)
         return false;
     if (step->kind == PLAN_MOVE)
         return step_guard_is_risky_move(operation, operation->step);
+    if (step->kind == PLAN_MEET) /* once for several in a row */
+        return operation->plan.kind != PLAN_CREATE &&
+               (operation->step == 0 || step[-1].kind != PLAN_MEET);
     int node = step_node_index(operation, step->node);
     return operation->plan.kind != PLAN_CREATE ||
            (node != MODEL_NOBODY && operation->options.model->nodes[node]->replica);
@@ -90,7 +95,12 @@ static bool step_guard_permits(
         .peer_empty = step->peer_empty,
         .accepts_loss = step->accepts_loss,
         .strays = step->strays,
-        .leaving = step->left_behind ? NULL : &leaving };
+        .leaving = step->left_behind ? NULL : &leaving,
+        .accepted = &operation->plan.accepted };
+    if (request.action == GUARD_MEET && operation->plan.kind == PLAN_ADD)
+        request.action = GUARD_JOIN;
+    if (step->kind == PLAN_MEET) /* step_join checks its two nodes */
+        return guard_permits(operation->options.model, &request, error);
     if (request.action == GUARD_TAKE_OVER && operation->plan.mode == PLAN_FAILOVER_PLAIN)
         request.action = GUARD_HAND_OVER;
     if (request.node == MODEL_NOBODY ||

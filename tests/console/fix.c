@@ -272,9 +272,8 @@ static void join_again(struct cluster *cluster)
 
 /* The owner of the slot of "{a}" is cut off, and the others give the slot to another node. Each of
  * the two has a key that the other hasn't got. */
-static struct cluster *claim_slot_twice(int node_timeout_ms)
+static void claim_slot_twice_in(struct cluster *cluster, int node_timeout_ms)
 {
-    struct cluster *cluster = start_cluster("appendonly yes\ncluster-require-full-coverage no\n");
     struct node *old = cluster->nodes[0], *new = cluster->nodes[1];
     unsigned slot = slot_of_key(BYTES("{a}"));
     node_expect(old, "OK", "SET {a}:old value");
@@ -284,6 +283,14 @@ static struct cluster *claim_slot_twice(int node_timeout_ms)
     node_expect(new, "OK", "SET {a}:new value");
     expect_found(node_port(new), "slots-claimed-twice", "problem",
         scratch_printf("%d will delete its keys in it", node_port(old)));
+}
+
+static const char durable_and_partial[] = "appendonly yes\ncluster-require-full-coverage no\n";
+
+static struct cluster *claim_slot_twice(int node_timeout_ms)
+{
+    struct cluster *cluster = start_cluster(durable_and_partial);
+    claim_slot_twice_in(cluster, node_timeout_ms);
     return cluster;
 }
 
@@ -299,10 +306,15 @@ static void expect_both_keys(struct cluster *cluster)
 Test(console_fix, keys_of_a_second_owner_go_to_the_first)
 {
     setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = claim_slot_twice(60000);
+    struct cluster *cluster = start_cluster(durable_and_partial);
     int port = node_port(cluster->nodes[1]);
-    cr_expect_neq(
-        slotctl("-p %d -n add %s", port, node_address(node_start("cluster-enabled yes\n"))), 0);
+    struct node *spare = node_start("cluster-enabled yes\n");
+    const char *add = scratch_printf("-p %d add %s", port, node_address(spare));
+    slotctl_hold(add);
+    claim_slot_twice_in(cluster, 60000);
+    cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("resolve slots-claimed-twice first"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-n %s", add), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("resolve slots-claimed-twice first"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix slots-claimed-twice --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(node_integer(cluster->nodes[0], "DBSIZE"), 0, "%s", slotctl_output);

@@ -286,7 +286,7 @@ Test(console_last_copy, a_replica_that_a_silent_majority_may_have_elected_is_not
     expect_plan_refused(plan_remove(model, replica, false, &plan, &error), &error, "elected it");
 }
 
-Test(console_last_copy, a_takeover_warns_of_a_sibling_that_may_have_been_elected)
+Test(console_last_copy, a_takeover_beside_a_sibling_that_may_have_been_elected_needs_consent)
 {
     struct plan plan;
     struct error error;
@@ -294,11 +294,28 @@ Test(console_last_copy, a_takeover_warns_of_a_sibling_that_may_have_been_elected
     for (int port = 7001; port <= 7004; port++)
         fake_cluster_kill(model, port);
     model->nodes[fake_cluster_find(model, 7004)]->contact = MODEL_NO_CONNECTION;
-    cr_assert(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
-                  RECOVERY_NO_COPY, &plan, &error),
+    int replica = fake_cluster_find(model, 7005);
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        &error, "may have elected 7004");
+    cr_assert(plan_failover_lossy(
+                  model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_NO_COPY, &plan, &error),
         "%s", error.text);
     cr_expect_not_null(strstr(plan.notes, "may have elected 7004"), "%s", plan.notes);
+    cr_expect(plan.steps[0].accepts_loss);
     plan_free(&plan);
+}
+
+Test(console_last_copy, no_slots_move_while_a_silent_majority_may_have_elected_a_replica)
+{
+    struct error error;
+    struct guard_request request = { GUARD_MOVE, fake_cluster_find(model, 7001),
+        fake_cluster_find(model, 7002) };
+    for (int port = 7002; port <= 7004; port++)
+        fake_cluster_kill(model, port);
+    cr_expect(guard_permits(model, &request, &error), "its process has ended: %s", error.text);
+    model->nodes[fake_cluster_find(model, 7004)]->contact = MODEL_NO_CONNECTION;
+    cr_assert_not(guard_permits(model, &request, &error));
+    cr_expect_not_null(strstr(error.text, "If they elect it"), "%s", error.text);
 }
 
 Test(console_last_copy, a_replica_of_a_replaced_primary_stands_for_the_successor)

@@ -1041,8 +1041,13 @@ Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
     plan_free(&plan);
 
     struct finding other = *twice;
+    other.repair = REPAIR_MEET;
+    cr_assert(
+        plan_repair(model, &other, NULL, &plan, &error), "they are connected: %s", error.text);
+    plan_free(&plan);
     for (int i = 0; i < 2; i++) {
         other.repair = i == 0 ? REPAIR_EPOCH : REPAIR_MEET;
+        fake_cluster_report_failed(model, 7001, i == 1);
         cr_expect_not(plan_repair(model, &other, NULL, &plan, &error));
         cr_expect(strstr(error.text, "slots-claimed-twice first") != NULL, "%s", error.text);
         cr_expect_not(

@@ -1,0 +1,60 @@
+/* The guard's checks while two nodes claim a slot. As soon as the one with the lower config epoch
+ * hears of the other's claim, it deletes its keys in that slot. A MEET can cause that, and a new
+ * epoch can change which of the two it is. */
+#include "console/model/guard.h"
+
+#include "common/text.h"
+
+/* Such nodes settle the matter without a MEET. During a reshard, they also appear to claim the same
+ * slot whenever it moves between the polls of the two. */
+static bool guard_are_connected(const struct model *model, int one, int other)
+{
+    int64_t age;
+    return model_opinion(model, one, other, &age) == MODEL_THINKS_OK &&
+           model_opinion(model, other, one, &age) == MODEL_THINKS_OK;
+}
+
+/* A node that has lost its nodes.conf claims the slots of the keys that it has loaded. plan_rejoin
+ * decides what becomes of them. */
+static bool guard_is_alone(const struct model *model, int node)
+{
+    return model->nodes[node]->view.line_count == 1;
+}
+
+static bool guard_endangers_slot(
+    const struct model *model, const struct guard_request *request, unsigned slot)
+{
+    int owner = model->slots[slot].owner, second = model->slots[slot].second_owner;
+    if (second == MODEL_NOBODY)
+        return false;
+    if (model_node_is_lost(model->nodes[owner]) || model_node_is_lost(model->nodes[second])) {
+        if (request->accepted != NULL && slot_set_has(request->accepted, slot))
+            return false;
+    } else if (request->action != GUARD_RAISE_EPOCH && guard_are_connected(model, owner, second)) {
+        return false;
+    }
+    return request->action != GUARD_JOIN ||
+           !(guard_is_alone(model, owner) || guard_is_alone(model, second));
+}
+
+struct finding_text guard_describe_claims(
+    const struct model *model, const struct guard_request *request)
+{
+    struct finding_text text = { "" };
+    for (unsigned s = 0; s < SLOT_COUNT && text.text[0] == '\0'; s++)
+        if (guard_endangers_slot(model, request, s))
+            text_print(text.text, sizeof text.text,
+                "%s would delete its keys in slots that it claims but %s owns",
+                finding_node_name(model, model->slots[s].second_owner).text,
+                finding_node_name(model, model->slots[s].owner).text);
+    return text;
+}
+
+bool guard_check_claims(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    struct finding_text risk = guard_describe_claims(model, request);
+    return risk.text[0] == '\0' ||
+           error_set(
+               error, "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
+}
