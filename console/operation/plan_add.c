@@ -7,6 +7,7 @@
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/plan_text.h"
 
 static bool plan_add_is_better_entry(const struct model_node *a, const struct model_node *b)
@@ -192,7 +193,7 @@ static void plan_add_note_risks(
                 "warning: %s can't synchronize, because %s doesn't allow its ACL user to run "
                 "PSYNC. Check its masteruser first",
                 plan->nodes[i].name, finding_node_name(model, primary).text);
-        plan_note_unsaved(plan, model, node, primary);
+        plan_risks_note_unsaved(plan, model, node, primary);
         if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
             plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);
         else if (!model_node_reads(model->nodes[node], model->nodes[primary]))

@@ -7,15 +7,13 @@
 #include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
-#include "console/model/guard.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
-#include "console/model/recovery_text.h"
 #include "console/model/spare.h"
-#include "console/operation/interrupted.h"
 #include "console/operation/plan_method.h"
+#include "console/operation/plan_risks.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -313,14 +311,7 @@ static int64_t plan_build_step_bytes(const struct plan_step *step, const struct 
     return known ? from->dataset / from->keys * step->keys : 1;
 }
 
-/* A step that moves slots, and the indexes of its nodes in the model. */
-struct plan_build_move {
-    const struct plan_step *step; /* NULL: before the first */
-    int to, from;
-};
-
-/* Advances to the next such step. Returns false if there is none. */
-static bool plan_build_next_move(
+bool plan_build_next_move(
     const struct plan *plan, const struct model *model, struct plan_build_move *move)
 {
     size_t next = move->step != NULL ? (size_t)(move->step - plan->steps) + 1 : 0;
@@ -417,121 +408,6 @@ void plan_note_memory(struct plan *plan, const struct model *model)
     plan->memory_notes.end = strlen(plan->notes);
 }
 
-/* Warns if the node, which is the target of a move or one of its replicas, has no JSON. */
-static void plan_build_note_json_at(struct plan *plan, const struct model *model, int index, int to)
-{
-    const struct model_figures *figures = &model->nodes[index]->figures;
-    char name[64], target[64];
-    if (figures->version[0] == '\0' || figures->json != MODEL_JSON_NONE)
-        return;
-    model_node_name(model, index, name, sizeof name);
-    if (index == to)
-        plan_note(plan,
-            "%s has no JSON module: if these slots have a JSON document, the move stops there, and "
-            "can't be finished or undone until you load a module or delete the document",
-            name);
-    else
-        plan_note(plan,
-            "replica %s has no JSON module: a failover to it loses any JSON documents that move "
-            "to %s",
-            name, model_node_name(model, to, target, sizeof target));
-}
-
-/* A primary that loses its last slot becomes a replica of the target, and so do its replicas. */
-static void plan_build_note_json_of_emptied(
-    struct plan *plan, const struct model *model, int from, int to)
-{
-    static const char risk[] = "may become a replica of a primary with JSON documents";
-    for (int n = 0; n < (int)model->node_count && strstr(plan->notes, risk) == NULL; n++)
-        if (plan_primary_of(model, n) == from && model->nodes[n]->figures.json == MODEL_JSON_NONE &&
-            model_node_lacks_json(model->nodes[n], model->nodes[to]))
-            plan_note(plan,
-                "%s has no JSON module, and %s when its shard has no slots left. It then exits "
-                "during the full sync. To prevent that, first turn off "
-                "cluster-allow-replica-migration on all nodes without JSON",
-                finding_node_name(model, n).text, risk);
-}
-
-/* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
-static void plan_build_note_json(struct plan *plan, const struct model *model)
-{
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        int to = move.to, from = move.from;
-        if (plan->nodes[move.step->peer].slots_after == 0)
-            plan_build_note_json_of_emptied(plan, model, from, to);
-        if (!model_node_may_have_json(model->nodes[from]))
-            continue;
-        for (int n = 0; n < (int)model->node_count; n++)
-            if (plan_primary_of(model, n) == to)
-                plan_build_note_json_at(plan, model, n, to);
-    }
-}
-
-void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from)
-{
-    if (model_node_saving(model->nodes[to]) == MODEL_SAVES_NOTHING &&
-        model_node_saving(model->nodes[from]) > MODEL_SAVES_NOTHING)
-        plan_note(plan,
-            "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. "
-            "To prevent that, enable appendonly on it first",
-            finding_node_name(model, to).text);
-}
-
-/* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */
-static void plan_build_note_older_target(
-    struct plan *plan, const struct model *model, int to, int from)
-{
-    static const char risk[] = "the move stops at the first key";
-    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
-    if (!model_node_reads(target, source) && !model_node_lacks_json(target, source) &&
-        strstr(plan->notes, risk) == NULL)
-        plan_note(plan,
-            "warning: %s (%s) may be unable to read any key of %s (%s). In that case, %s, and you "
-            "can't finish or undo it until you restart the target manually with a compatible "
-            "server. Upgrade the target first",
-            finding_node_name(model, to).text, target->figures.version,
-            finding_node_name(model, from).text, source->figures.version, risk);
-}
-
-/* Once a hash field has an expiry, all DUMP payloads have the version of Valkey 9. */
-static bool plan_build_lacks_rdb_format(
-    const struct model_node *node, const struct model_node *source)
-{
-    return strcmp(source->settings.values[SETTING_RDB_FORMAT], "valkey") == 0 &&
-           !model_version_reads(node->figures.version, "valkey 9.0");
-}
-
-static void plan_build_note_rdb_format(
-    struct plan *plan, const struct model *model, int to, int from)
-{
-    static const char risk[] = "has rdb-format valkey";
-    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
-    if (plan_build_lacks_rdb_format(target, source) && strstr(plan->notes, risk) == NULL)
-        plan_note(plan,
-            "warning: %s %s, which %s (%s) can't read. If any hash field has an expiry, no key can "
-            "be moved until you run CONFIG SET rdb-format redis on the source",
-            finding_node_name(model, from).text, risk, finding_node_name(model, to).text,
-            target->figures.version);
-}
-
-/* Between slotd and other servers, it depends on the data. */
-static void plan_build_note_replicas(struct plan *plan, const struct model *model, int to, int from)
-{
-    static const char risk[] = "won't have them";
-    for (int n = 0; n < (int)model->node_count && strstr(plan->notes, risk) == NULL; n++) {
-        const struct model_node *node = model->nodes[n];
-        if (plan_primary_of(model, n) == to &&
-            model_node_reads_only_some(node, model->nodes[from]) &&
-            !model_node_reads_all(node, model->nodes[to]))
-            plan_note(plan,
-                "warning: replica %s (%s) may be unable to read keys of newer types, such as "
-                "hashes with field expiry or vector sets. If %s receives any, the replica %s, and "
-                "a failover would lose them. Run slotctl check after the move",
-                finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, to).text, risk);
-    }
-}
-
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -541,13 +417,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     plan_method_describe(plan, model);
     plan_build_note_sample(plan, model);
     plan_note_memory(plan, model);
-    plan_build_note_json(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        plan_note_unsaved(plan, model, move.to, move.from);
-        plan_build_note_older_target(plan, model, move.to, move.from);
-        plan_build_note_rdb_format(plan, model, move.to, move.from);
-        plan_build_note_replicas(plan, model, move.to, move.from);
-    }
+    plan_risks_note_formats(plan, model);
 }
 
 void plan_update_figures(struct plan *plan, const struct model *model)
@@ -560,229 +430,6 @@ void plan_update_figures(struct plan *plan, const struct model *model)
     if (is_average)
         plan_note(plan,
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
-}
-
-/* Whether the node is one of enough replicas to migrate to a primary that has none. */
-static bool plan_build_is_spare(const struct model *model, const struct model_node *node)
-{
-    int64_t barrier = setting_number(&node->settings, SETTING_MIGRATION_BARRIER, 1);
-    int64_t replicas = node->shard >= 0 ? model->shards[node->shard].member_count : 0;
-    return node->replica && replicas > 1 && replicas > barrier;
-}
-
-static bool plan_build_may_migrate(const struct model_node *node)
-{
-    return strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0;
-}
-
-/* A node that has never been seen probably runs the same version as its primary. */
-static const char *plan_build_guess_version(
-    const struct model_node *node, const struct model_node *primary)
-{
-    return node->figures.version[0] != '\0'     ? node->figures.version
-           : node->last_seen.version[0] != '\0' ? node->last_seen.version
-                                                : primary->figures.version;
-}
-
-/* A member of an emptied shard that is down can't be configured, and may follow the new owner when
- * it returns. That includes a former primary. */
-static bool plan_build_check_lost_followers(const struct plan *plan, const struct model *model,
-    const struct plan_build_move *move, struct error *error)
-{
-    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
-    if (plan->nodes[move->step->peer].slots_after > 0)
-        return true;
-    for (int n = 0; n < (int)model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        const char *version = plan_build_guess_version(node, source);
-        if (node->shard == source->shard && model_node_is_lost(node) &&
-            !model_version_reads(version, target->figures.version) &&
-            !model_version_adapts_sync(target->figures.version, version))
-            return error_set(error,
-                "%s (probably %s) is down, and could become a replica of %s (%s) when it returns. "
-                "It may be unable to read that node's data, and could then be elected without any "
-                "keys. Bring it back as slotctl check advises, or run %s remove %s",
-                finding_node_name(model, n).text, version, finding_node_name(model, move->to).text,
-                target->figures.version, finding_command(model, target).text, node->id.text);
-    }
-    return true;
-}
-
-/* A replica of Redis or Valkey can be elected before it has the data of its new primary, or if it
- * can't read that data. A node gets a new primary if its shard loses its last slot, or if the
- * target is a new primary without replicas. If an emptied primary becomes a replica, its replicas
- * follow it, whatever their own configuration. */
-static bool plan_build_check_followers(struct plan *plan, const struct model *model,
-    const struct plan_build_move *move, struct error *error)
-{
-    static const char risk[] = "could then be elected without any keys",
-                      advice[] = "config set cluster-allow-replica-migration no --rewrite";
-    int to = move->to;
-    const struct model_node *source = model->nodes[move->from], *target = model->nodes[to];
-    struct client_command slotctl = finding_command(model, target);
-    bool empties = plan->nodes[move->step->peer].slots_after == 0;
-    bool attracts = target->slot_count == 0 && model_best_replica(model, target) == MODEL_NOBODY;
-    int follower = MODEL_NOBODY;
-    if (!plan_build_check_lost_followers(plan, model, move, error))
-        return false;
-    for (int n = 0; n < (int)model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        bool may_follow =
-            empties && plan_primary_of(model, n) == move->from
-                ? plan_build_may_migrate(node) || plan_build_may_migrate(source)
-                : attracts && plan_build_may_migrate(node) && plan_build_is_spare(model, node);
-        if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target))
-            continue;
-        follower = follower == MODEL_NOBODY || node->replica ? n : follower;
-        bool reads = model_node_reads(node, target);
-        if (!reads && node->settings.known[SETTING_REPLICA_MIGRATION] &&
-            !model_version_adapts_sync(target->figures.version, node->figures.version))
-            return error_set(error,
-                "%s (%s) could automatically become a replica of %s (%s). It may be unable to read "
-                "that node's data, and %s. First run %s %s",
-                finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, to).text, target->figures.version, risk, slotctl.text,
-                advice);
-        if ((!reads || model_node_reads_only_some(node, target)) &&
-            strstr(plan->notes, risk) == NULL)
-            plan_note(plan,
-                "warning: %s may become a replica of %s. It may be unable to read some of that "
-                "node's data, and %s. To prevent that, first run %s %s",
-                finding_node_name(model, n).text, finding_node_name(model, to).text, risk,
-                slotctl.text, advice);
-    }
-    if (follower != MODEL_NOBODY && strstr(plan->notes, advice) == NULL)
-        plan_note(plan,
-            "warning: %s may become a replica in another shard. If its new primary fails during "
-            "the full sync, it could be elected, and that shard would lose its keys. To prevent "
-            "that, first run %s %s",
-            finding_node_name(model, follower).text, slotctl.text, advice);
-    return true;
-}
-
-static bool plan_build_reads_payloads(
-    const struct model_node *node, const struct model_node *source)
-{
-    return model_version_reads(node->figures.version, source->figures.version) &&
-           !plan_build_lacks_rdb_format(node, source);
-}
-
-/* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
- * stops the move, but a replica skips them, and still appears to be in sync. */
-static bool plan_build_check_replicas(
-    const struct model *model, const struct plan_build_move *move, struct error *error)
-{
-    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
-    for (int n = 0; n < (int)model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        if (plan_primary_of(model, n) == move->from && model_has_surplus(model, node))
-            return error_set(error,
-                "%s, and a move could leave them behind. slotctl check shows how to keep them; if "
-                "nobody needs them, stop the replica first",
-                recovery_describe_surplus(model, n).text);
-        if (plan_primary_of(model, n) != move->to)
-            continue;
-        if (capacity_lacks_database(node, source))
-            return capacity_fail(model, n, move->from, error);
-        bool may_get_them = plan_build_reads_payloads(target, source) ||
-                            !model_version_reads(node->figures.version, target->figures.version);
-        if (may_get_them && !plan_build_reads_payloads(node, source))
-            return error_set(error,
-                "replica %s (%s) may be unable to read the keys that its primary %s would receive "
-                "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
-                "replica first",
-                finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, move->to).text, finding_node_name(model, move->from).text,
-                source->figures.version,
-                plan_build_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
-    }
-    return open_slots_check_replicas(model, move->to, error);
-}
-
-/* Valkey tells only connected replicas that it imports a slot. */
-static void plan_build_note_absent_replicas(
-    struct plan *plan, const struct model *model, int target)
-{
-    for (int n = 0; n < (int)model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        const char *version =
-            node->figures_at != 0 ? node->figures.version : node->last_seen.version;
-        bool may_delete = version[0] != '\0'
-                              ? model_version_deletes_strays_if_promoted(version)
-                              : model_node_deletes_strays_if_promoted(model->nodes[target]);
-        if (n != target && plan_primary_of(model, n) == target && may_delete &&
-            (model_node_is_lost(node) || !node->figures.link_up))
-            plan_note(plan,
-                "warning: replica %s may not learn of a move with MIGRATE, because it isn't known "
-                "to be connected. If it takes over while a slot is open, it deletes the keys that "
-                "have arrived",
-                finding_node_name(model, n).text);
-    }
-}
-
-bool plan_check_redis_leftovers(
-    const struct model *model, int target, const struct slot_set *merged, struct error *error)
-{
-    for (unsigned s = 0; model->nodes[target]->imported_keys_are_from_rdb && s < SLOT_COUNT; s++)
-        if (model->slots[s].importing_at == target && open_slots_is_leftover(model, s) &&
-            (merged == NULL || !slot_set_has(merged, s)))
-            return error_set(error,
-                "%s has a copy of slot %u that may be outdated. Merge or discard it before you "
-                "move keys to that node; slotctl check shows how%s",
-                finding_node_name(model, target).text, s,
-                merged != NULL ? ". To merge both copies, run slotctl fix --merge with both slots"
-                               : "");
-    return true;
-}
-
-/* Nothing records how many keys an interrupted operation had moved. */
-static void plan_build_note_losses(struct plan *plan, const struct model *model)
-{
-    struct error warning;
-    int restarted = interrupted_find_restarted(model);
-    bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
-    plan->may_have_lost_keys |= restarted != MODEL_NOBODY || lacks_arrivals;
-    if (restarted != MODEL_NOBODY)
-        plan_note(plan,
-            "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "
-            "append-only file, so it may have lost keys in any of its slots",
-            finding_node_name(model, restarted).text);
-    if (warning.text[0] != '\0')
-        plan_note(plan, "%s", warning.text);
-}
-
-bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
-{
-    plan_build_note_losses(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        int to = move.to, from = move.from;
-        struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
-        struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
-        if (!guard_permits(model, &request, error) ||
-            !plan_check_redis_leftovers(model, to, NULL, error) ||
-            (!move.step->resumed && (!plan_build_check_followers(plan, model, &move, error) ||
-                                        !plan_build_check_replicas(model, &move, error)))) {
-            plan_free(plan);
-            return false;
-        }
-        if (!move.step->resumed &&
-            slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers)) {
-            plan_free(plan);
-            return error_set(error,
-                "%s has a copy of some of these slots that may be outdated; slotctl check shows "
-                "how to merge or discard it",
-                finding_node_name(model, to).text);
-        }
-        if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {
-            plan_free(plan);
-            return error_set(error,
-                "%s has hidden keys, which may be outdated copies of these slots, and would become "
-                "visible; slotctl check shows how to merge or discard them",
-                finding_node_name(model, to).text);
-        }
-        plan_build_note_absent_replicas(plan, model, to);
-    }
-    return true;
 }
 
 void plan_finish_moves(struct plan *plan, const struct model *model)

@@ -16,8 +16,6 @@ void plan_add_members(struct plan *plan, const struct model *model, bool primari
  * other nodes, and isn't in the plan yet. Otherwise returns PLAN_NO_NODE and an error. */
 int plan_add_empty(struct plan *plan, const struct model *model, const struct address *address,
     struct error *error);
-/* Warns if keys go from a node that saves them to one that doesn't. Both are indexes in the model. */
-void plan_note_unsaved(struct plan *plan, const struct model *model, int to, int from);
 /* The primary of a node of the model: a primary is its own. MODEL_NOBODY: not known. */
 int plan_primary_of(const struct model *model, int index);
 
@@ -34,17 +32,19 @@ struct plan_step *plan_add_move(
 /* To be called after the last move: estimates the time, and adds the other primaries, which are
  * told the new owners at once instead of learning them by gossip. */
 void plan_finish_moves(struct plan *plan, const struct model *model);
-/* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
- * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
-bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
-/* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
- * they look like the keys of an interrupted move. merged: if the move is itself a merge, the slots
- * whose leftovers the user wants to be merged, which don't count; otherwise NULL. */
-bool plan_check_redis_leftovers(
-    const struct model *model, int target, const struct slot_set *merged, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);
+
+/* A step that moves slots, and the indexes of its nodes in the model. */
+struct plan_build_move {
+    const struct plan_step *step; /* NULL: before the first */
+    int to, from;
+};
+
+/* Advances to the next such step. Returns false if there is none. */
+bool plan_build_next_move(
+    const struct plan *plan, const struct model *model, struct plan_build_move *move);
 
 /* Adds a line to the notes, unless they have it already. What doesn't fit is truncated. */
 void plan_note(struct plan *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));

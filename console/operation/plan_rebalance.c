@@ -7,6 +7,7 @@
 #include "console/model/slot_load.h"
 #include "console/operation/balance.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/plan_text.h"
 #include <math.h>
 #include <stdio.h>
@@ -316,7 +317,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     free(loads);
     free(owners);
     free(balance.nodes);
-    return good && plan_check_moves(plan, model, error);
+    return good && plan_risks_check_moves(plan, model, error);
 }
 
 /* --- texts --- */

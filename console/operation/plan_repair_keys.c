@@ -7,6 +7,7 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_repair.h"
+#include "console/operation/plan_risks.h"
 #include <stdlib.h>
 
 /* --- open slots --- */
@@ -41,7 +42,7 @@ struct plan_step *plan_repair_add_give_up(
 
 static bool plan_repair_check_receiver(const struct repair *repair, int node)
 {
-    return plan_check_redis_leftovers(
+    return plan_risks_check_leftovers(
         repair->model, node, repair->plan->merges ? repair->accepted.merged : NULL, repair->error);
 }
 

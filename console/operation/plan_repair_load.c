@@ -6,6 +6,7 @@
 #include "console/model/model.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
+#include "console/operation/plan_risks.h"
 #include <math.h>
 
 enum { MEMORY_FULL_PERCENT = 80 /* of maxmemory: with more, the move would not help for long */ };
@@ -106,7 +107,7 @@ bool plan_repair_hot_slot(const struct repair *repair)
         "slot %u stays on %s, which will carry less load from other slots. Keys with the same "
         "{tag} share a slot: more tags would spread them",
         hot, repair->finding->name);
-    return plan_check_moves(repair->plan, repair->model, repair->error);
+    return plan_risks_check_moves(repair->plan, repair->model, repair->error);
 }
 
 /* --- a full node on a host with no memory to spare --- */
@@ -138,5 +139,6 @@ bool plan_repair_share_memory(const struct repair *repair)
         "the host of %s doesn't have enough memory to raise maxmemory, but other primaries have "
         "room",
         repair->finding->name);
-    return repair->plan->step_count > 0 && plan_check_moves(repair->plan, model, repair->error);
+    return repair->plan->step_count > 0 &&
+           plan_risks_check_moves(repair->plan, model, repair->error);
 }

@@ -7,6 +7,7 @@
 #include "console/model/open_slots.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/plan_text.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -315,7 +316,7 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
         plan_add_node(plan, model, reshard.to);
     plan_reshard_note_lost_keys(plan, model);
     plan_finish_moves(plan, model);
-    return plan_check_moves(plan, model, error);
+    return plan_risks_check_moves(plan, model, error);
 }
 
 /* --- texts --- */

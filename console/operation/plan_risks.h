@@ -1,0 +1,22 @@
+/* What a planned move of slots can cost apart from memory: keys that the target or its replicas
+ * can't read or don't save, replicas that change their shard, and leftovers of earlier moves. */
+#ifndef CONSOLE_OPERATION_PLAN_RISKS_H
+#define CONSOLE_OPERATION_PLAN_RISKS_H
+
+#include "console/operation/plan.h"
+
+/* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
+ * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
+bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error);
+/* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
+ * they look like the keys of an interrupted move. merged: if the move is itself a merge, the slots
+ * whose leftovers the user wants to be merged, which don't count; otherwise NULL. */
+bool plan_risks_check_leftovers(
+    const struct model *model, int target, const struct slot_set *merged, struct error *error);
+
+/* Adds a note for each node that may be unable to read or save the keys that it receives. */
+void plan_risks_note_formats(struct plan *plan, const struct model *model);
+/* Warns if keys go from a node that saves them to one that doesn't. Both are indexes in the model. */
+void plan_risks_note_unsaved(struct plan *plan, const struct model *model, int to, int from);
+
+#endif
