@@ -191,12 +191,12 @@ static int replace_check_json(const struct replacement *replacement)
     const struct model *model = replacement->cli->model;
     int new_node = model_find_address(model, &replacement->address);
     int old = model_find_id(model, &replacement->old);
-    int keeper =
+    int holder =
         old != MODEL_NOBODY ? replica_json_find_only_copy(model, old, new_node) : MODEL_NOBODY;
-    if (keeper != MODEL_NOBODY)
+    if (holder != MODEL_NOBODY)
         return cli_fail(replacement->cli, CLI_PROBLEM, "%s. Run slotctl failover %s first",
-            replica_json_describe_only_copy(model, keeper).text,
-            finding_node_name(model, keeper).text);
+            replica_json_describe_only_copy(model, holder).text,
+            finding_node_name(model, holder).text);
     if (new_node == MODEL_NOBODY || old == MODEL_NOBODY ||
         !model_node_lacks_json(model->nodes[new_node], model->nodes[old]))
         return CLI_DONE;
@@ -268,7 +268,7 @@ static int replace_check(struct replacement *replacement)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
     if (!guard_permits(cli->model, &request, &error) ||
         !guard_check_followers(cli->model, request.node, &error) ||
-        !guard_check_keepers(cli->model, request.node,
+        !guard_check_other_holders(cli->model, request.node,
             model_find_address(cli->model, &replacement->address), &error) ||
         !guard_check_comparable(cli->model, request.node, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);

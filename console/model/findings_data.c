@@ -261,7 +261,7 @@ static void findings_find_last_seen(
 
 /* A slotd replica takes over from a primary that comes back without its data, unless it has
  * cluster-replica-no-failover. A Redis or Valkey replica deletes its own data, too. */
-static bool findings_has_keeper(const struct model *model, int primary)
+static bool findings_has_holder(const struct model *model, int primary)
 {
     int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
     unsigned count = model_shard_replicas(model, shard, replicas);
@@ -289,7 +289,7 @@ static void findings_find_unsaved(
                             setting_saving(&node->settings, false) == MODEL_SAVES_NOTHING;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
             node->figures.keys <= 0 || !(is_uncertain || recovery_saves_nothing(node)) ||
-            findings_has_keeper(model, i))
+            findings_has_holder(model, i))
             continue;
         bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
         struct finding *finding = finding_add(findings, row, model, i,

@@ -87,10 +87,10 @@ bool guard_check_comparable(const struct model *model, int replica, struct error
 
 bool guard_check_followers(const struct model *model, int primary, struct error *error)
 {
-    int keeper = model_find_replica(model, primary, recovery_risks_sync);
-    if (keeper == MODEL_NOBODY) /* one that slotctl can't reach follows the new primary, too */
-        keeper = model_find_replica(model, primary, recovery_has_unknown_data);
-    return keeper == MODEL_NOBODY || guard_fail_sync(model, keeper, error);
+    int holder = model_find_replica(model, primary, recovery_risks_sync);
+    if (holder == MODEL_NOBODY) /* one that slotctl can't reach follows the new primary, too */
+        holder = model_find_replica(model, primary, recovery_has_unknown_data);
+    return holder == MODEL_NOBODY || guard_fail_sync(model, holder, error);
 }
 
 /* While its primary is lost, loading or empty, a replica may have the only copy of the keys. */
@@ -198,16 +198,16 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
  * the takeover that saves the keys of the target's replica would lose those that have arrived. */
 static bool guard_check_last_copy(const struct model *model, int primary, struct error *error)
 {
-    int keeper = recovery_find_last_copy(model, primary),
+    int holder = recovery_find_last_copy(model, primary),
         unknown = model_find_replica(model, primary, recovery_has_unknown_data);
-    if (keeper == MODEL_NOBODY && unknown != MODEL_NOBODY &&
+    if (holder == MODEL_NOBODY && unknown != MODEL_NOBODY &&
         !model_node_is_lost(model->nodes[primary]))
         return guard_check_comparable(model, unknown, error);
-    return keeper == MODEL_NOBODY ||
+    return holder == MODEL_NOBODY ||
            error_set(error,
                "%s, so a move would lose keys. slotctl check shows how to keep them; if nobody "
                "needs them, stop the replica first",
-               recovery_describe_last_copy(model, keeper).text);
+               recovery_describe_last_copy(model, holder).text);
 }
 
 static bool guard_check_source(
@@ -216,23 +216,23 @@ static bool guard_check_source(
     int primary = model->nodes[source]->replica ? guard_primary_of(model, source) : source;
     if (primary == MODEL_NOBODY)
         return true;
-    int keeper = replica_json_find_only_copy(model, primary, MODEL_NOBODY);
-    if (keeper != MODEL_NOBODY)
+    int holder = replica_json_find_only_copy(model, primary, MODEL_NOBODY);
+    if (holder != MODEL_NOBODY)
         return error_set(error,
             "%s, so moving its slots would lose them. Run slotctl failover %s first; if nobody "
             "needs them, stop the replica",
-            replica_json_describe_only_copy(model, keeper).text,
-            finding_node_name(model, keeper).text);
+            replica_json_describe_only_copy(model, holder).text,
+            finding_node_name(model, holder).text);
     if (!guard_check_last_copy(model, primary, error))
         return false;
     if (model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving))
         return true;
-    keeper = model_find_replica(model, primary, guard_has_surplus);
-    if (keeper != MODEL_NOBODY)
-        return guard_fail_surplus(model, keeper, error);
-    keeper = model_find_replica(model, primary, guard_is_incomparable);
+    holder = model_find_replica(model, primary, guard_has_surplus);
+    if (holder != MODEL_NOBODY)
+        return guard_fail_surplus(model, holder, error);
+    holder = model_find_replica(model, primary, guard_is_incomparable);
     return guard_check_followers(model, primary, error) &&
-           (keeper == MODEL_NOBODY || guard_check_comparable(model, keeper, error)) &&
+           (holder == MODEL_NOBODY || guard_check_comparable(model, holder, error)) &&
            guard_check_save(model, primary, error) &&
            guard_check_emptied(model, primary, leaving, error);
 }

@@ -66,7 +66,7 @@ bool guard_check_comparable(const struct model *model, int replica, struct error
 
 /* Whether no other replica may have writes that the primary has skipped, and the successor lacks.
  * The successor may be MODEL_NOBODY: a node that has yet to copy the primary. */
-bool guard_check_keepers(
+bool guard_check_other_holders(
     const struct model *model, int primary, int successor, struct error *error);
 /* The same, and whether the replica has applied all commands of its primary. guard_permits checks
  * this before a primary hands over, unless accepts_loss is set. */

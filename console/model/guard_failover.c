@@ -13,11 +13,11 @@ static bool guard_check_json(
     const struct model *model, int replica, int primary, struct error *error)
 {
     const struct model_node *node = model->nodes[primary];
-    int keeper = replica_json_find_only_copy(model, primary, replica);
-    if (keeper != MODEL_NOBODY)
+    int holder = replica_json_find_only_copy(model, primary, replica);
+    if (holder != MODEL_NOBODY)
         return error_set(error, "%s. Run slotctl failover %s instead",
-            replica_json_describe_only_copy(model, keeper).text,
-            finding_node_name(model, keeper).text);
+            replica_json_describe_only_copy(model, holder).text,
+            finding_node_name(model, holder).text);
     if (!model_node_lacks_json(model->nodes[replica], node) || model_node_is_lost(node))
         return true;
     return error_set(error, "the JSON documents of %s %s be lost: %s; %s%s",
@@ -27,16 +27,17 @@ static bool guard_check_json(
         node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
 }
 
-bool guard_check_keepers(const struct model *model, int primary, int successor, struct error *error)
+bool guard_check_other_holders(
+    const struct model *model, int primary, int successor, struct error *error)
 {
-    int keeper = model_find_other_keeper(model, primary, successor);
-    if (keeper == MODEL_NOBODY)
+    int holder = model_find_other_holder(model, primary, successor);
+    if (holder == MODEL_NOBODY)
         return true;
     bool is_rival =
         successor != MODEL_NOBODY && model_keeps_skipped_writes(model, model->nodes[successor]);
     return error_set(error, "%s. A failover to another node would hide this from slotctl. %s",
-        recovery_describe_surplus(model, keeper).text,
-        model->nodes[keeper]->contact != MODEL_ANSWERED
+        recovery_describe_surplus(model, holder).text,
+        model->nodes[holder]->contact != MODEL_ANSWERED
             ? "It doesn't answer: copy its files, and start it again. If nobody needs these "
               "writes, run CONFIG RESETSTAT on the primary"
         : is_rival ? "Compare the replicas' data, then use --accept-loss to fail over to the one "
@@ -49,7 +50,7 @@ bool guard_check_skipped(const struct model *model, int replica, struct error *e
 {
     const struct model_node *node = model->nodes[replica];
     struct format keys;
-    if (!guard_check_keepers(model, guard_primary_of(model, replica), replica, error))
+    if (!guard_check_other_holders(model, guard_primary_of(model, replica), replica, error))
         return false;
     if (model_keeps_skipped_writes(model, node) && model_missing_keys(model, node) > 0 &&
         !replica_json_is_only_copy(model, replica))
@@ -71,14 +72,14 @@ bool guard_check_hand_over(const struct model *model, int replica, int primary, 
     const struct model_node *node = model->nodes[replica];
     struct finding_text name = finding_node_name(model, replica);
     struct format keys;
-    int keeper = recovery_find_last_copy(model, primary);
+    int holder = recovery_find_last_copy(model, primary);
     if (model->nodes[primary]->slot_count == 0)
         return error_set(error, "%s has no slots, so no replica can be elected in its place",
             finding_node_name(model, primary).text);
-    if (keeper != MODEL_NOBODY)
+    if (holder != MODEL_NOBODY)
         return error_set(error,
             "%s, and they aren't connected: slotctl check shows how to keep the keys",
-            recovery_describe_last_copy(model, keeper).text);
+            recovery_describe_last_copy(model, holder).text);
     if (node->figures_at != 0 && !node->figures.link_up &&
         !capacity_lacks_database(node, model->nodes[primary]))
         return error_set(error,
@@ -138,7 +139,7 @@ bool guard_can_move_strays(const struct model *model, int primary)
 bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error)
 {
-    bool is_keeper = recovery_may_be_ahead(model, replica);
+    bool may_be_ahead = recovery_may_be_ahead(model, replica);
     if (recovery_find_unreadable(model, replica) == primary &&
         model->nodes[replica]->figures.keys == 0)
         return error_set(error,
@@ -149,12 +150,12 @@ bool guard_check_other_members(
         return true;
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != replica && guard_primary_of(model, i) == primary &&
-            recovery_risks_sync(model, i) && (!is_keeper || recovery_has_unknown_data(model, i)))
+            recovery_risks_sync(model, i) && (!may_be_ahead || recovery_has_unknown_data(model, i)))
             return error_set(error,
                 "%s may have writes that %s lacks, and would delete them. Save its keys as slotctl "
                 "check advises, and then add --accept-loss",
                 finding_node_name(model, i).text, finding_node_name(model, replica).text);
-    return is_keeper || /* a last copy must not wait */
+    return may_be_ahead || /* a last copy must not wait */
            (guard_check_save(model, primary, error) && guard_check_skipped(model, replica, error));
 }
 

@@ -203,7 +203,7 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
     return model_missing_between(&replica->figures, &primary->figures);
 }
 
-enum model_keeper {
+enum model_holder {
     MODEL_KEEPS_NOTHING,
     MODEL_KEEPS_BY_VERSION, /* a newer server than its primary, but it may have had a full sync */
     MODEL_KEEPS_SOME,       /* no full sync since the failover, but it has rejected a command too */
@@ -211,7 +211,7 @@ enum model_keeper {
 };
 
 /* A full sync clears a replica's second replication ID, but so does a restart. */
-static enum model_keeper model_rank_keeper(
+static enum model_holder model_rank_holder(
     const struct model *model, const struct model_node *replica)
 {
     int index = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
@@ -234,20 +234,20 @@ static enum model_keeper model_rank_keeper(
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica)
 {
     return replica->contact == MODEL_ANSWERED &&
-           model_rank_keeper(model, replica) != MODEL_KEEPS_NOTHING;
+           model_rank_holder(model, replica) != MODEL_KEEPS_NOTHING;
 }
 
 /* A restart clears the record of a replica that has skipped the same writes as its primary, so two
  * replicas of the same rank may differ. */
-int model_find_other_keeper(const struct model *model, int primary, int successor)
+int model_find_other_holder(const struct model *model, int primary, int successor)
 {
-    enum model_keeper least = MODEL_KEEPS_BY_VERSION;
-    if (successor != MODEL_NOBODY && model_rank_keeper(model, model->nodes[successor]) > least)
-        least = model_rank_keeper(model, model->nodes[successor]);
+    enum model_holder least = MODEL_KEEPS_BY_VERSION;
+    if (successor != MODEL_NOBODY && model_rank_holder(model, model->nodes[successor]) > least)
+        least = model_rank_holder(model, model->nodes[successor]);
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != successor &&
             node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
-            model_rank_keeper(model, model->nodes[i]) >= least)
+            model_rank_holder(model, model->nodes[i]) >= least)
             return i;
     return MODEL_NOBODY;
 }

@@ -185,7 +185,7 @@ bool model_has_surplus(const struct model *model, const struct model_node *repli
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica);
 /* A replica of the primary that is at least as likely to have these writes as the successor, or
  * doesn't answer. MODEL_NOBODY: there is none. The successor may be MODEL_NOBODY, too. */
-int model_find_other_keeper(const struct model *model, int primary, int successor);
+int model_find_other_holder(const struct model *model, int primary, int successor);
 /* Whether the replica gets one full sync after another without ever connecting, and runs a version
  * that may be unable to read its primary's RDB format. Versions alone don't tell: that also depends
  * on the data and on directives. */

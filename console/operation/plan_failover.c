@@ -141,13 +141,13 @@ static struct finding_text plan_failover_describe_gap(
 {
     struct finding_text text = { "" };
     struct format keys;
-    int keeper = model_find_other_keeper(model, primary, replica);
+    int holder = model_find_other_holder(model, primary, replica);
     int64_t missing = model_missing_keys(model, model->nodes[replica]);
     if (missing > 0)
         text_print(text.text, sizeof text.text, "%s of %s will be lost",
             format_keys(&keys, missing), finding_node_name(model, primary).text);
-    else if (keeper != MODEL_NOBODY)
-        text = recovery_describe_surplus(model, keeper);
+    else if (holder != MODEL_NOBODY)
+        text = recovery_describe_surplus(model, holder);
     else if (model_node_has_skipped_writes(model->nodes[replica]))
         text = recovery_describe_skipped(model, replica);
     return text;
