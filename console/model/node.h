@@ -198,6 +198,7 @@ struct model_last_seen {
     char replid[41], replid2[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
+    unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
     bool is_replica;            /* the slots are those of its primary, which was down */
     enum model_saving saving;
 };

@@ -44,6 +44,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
+        .slots_crc = (unsigned)json_integer_value(json_object_get(json, "slots_crc")),
         .is_replica = json_is_true(json_object_get(json, "is_replica")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
@@ -85,7 +86,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:b,s:i}", "at",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:i}", "at",
                    (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
@@ -93,8 +94,9 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    figures->replid2, "replid", figures->replid, "offset",
                    (json_int_t)figures->offset, "slots",
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
-                   "first_slot", (int)lost_keys_first_slot(owner), "is_replica", owner != node,
-                   "saving", (int)saving)) == 0;
+                   "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
+                   (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "saving",
+                   (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -114,8 +116,9 @@ static bool last_seen_keep_lost_node(
     int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
     json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
     if (has_other_slots) /* it has failed during a move */
-        json_object_update_new(saved, json_pack("{s:i,s:i}", "slots", (int)node->slot_count,
-                                          "first_slot", (int)lost_keys_first_slot(node)));
+        json_object_update_new(saved,
+            json_pack("{s:i,s:i,s:i}", "slots", (int)node->slot_count, "first_slot",
+                (int)lost_keys_first_slot(node), "slots_crc", (int)lost_keys_crc_slots(node)));
     return json_object_update_new(
                saved, json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
                           (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,

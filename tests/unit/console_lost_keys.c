@@ -219,6 +219,7 @@ static struct model_node *come_back(const char *info)
             .replid = "old",
             .offset = 100,
             .first_slot = lost_keys_first_slot(node),
+            .slots_crc = lost_keys_crc_slots(node),
             .slots = node->slot_count };
     }
     fake_cluster_say(model, 7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
@@ -244,6 +245,10 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
         strstr(loss.text, "shard A has lost 5,461 of 5,461 keys, unless"), "%s", loss.text);
     model_log_copy(&model->log, &loss);
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it is known");
+    struct slot_set *slots = &come_back(restarted)->slots;
+    slot_set_remove(slots, 5460);
+    slot_set_add(slots, 9000);
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "the keys may have moved with a slot");
     come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL");
     come_back("run_id:b\r\nrdb_last_load_keys_loaded:5461");
