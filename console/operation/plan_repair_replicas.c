@@ -17,7 +17,12 @@ static void plan_repair_hand_replica(const struct repair *repair, int replica, i
     int peer = plan_add_node(plan, repair->model, primary);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     plan_add_step(plan, PLAN_SYNC, node, peer);
-    if (!model_node_is_slotd(repair->model->nodes[replica]))
+    if (repair->model->nodes[replica]->no_failover)
+        plan_note(plan,
+            "warning: %s will have a copy of the keys, but won't take over automatically until you "
+            "turn off its cluster-replica-no-failover",
+            plan->nodes[node].name);
+    else if (!model_node_is_slotd(repair->model->nodes[replica]))
         plan_note(plan,
             "if %s fails during the copy, %s can take over without its keys: make a backup first",
             plan->nodes[peer].name, plan->nodes[node].name);
