@@ -83,7 +83,7 @@ enum model_opinion model_opinion(const struct model *model, int from, int about,
 bool model_is_forgotten(const struct model *model, int about)
 {
     unsigned others = 0;
-    bool has_replica = false, knows_others = false;
+    bool has_replica = false, knows_others = false, has_witness = false;
     if (model->nodes[about]->view.line_count < 2 || model->nodes[about]->contact != MODEL_ANSWERED)
         return false;
     for (int i = 0; i < (int)model->node_count; i++) {
@@ -91,8 +91,10 @@ bool model_is_forgotten(const struct model *model, int about)
         if (i == about || !model->nodes[i]->has_view || model->nodes[i]->contact != MODEL_ANSWERED)
             continue;
         if (model_opinion(model, i, about, &age) == MODEL_THINKS_NOTHING) {
+            bool is_known = model_opinion(model, about, i, &age) != MODEL_THINKS_NOTHING;
             others++;
-            knows_others |= model_opinion(model, about, i, &age) != MODEL_THINKS_NOTHING;
+            knows_others |= is_known;
+            has_witness |= is_known && model->nodes[i]->view.line_count > 1; /* it wasn't reset */
         } else if (model->nodes[i]->replica &&
                    node_id_equal(&model->nodes[i]->primary, &model->nodes[about]->id)) {
             has_replica = true; /* a replica can't forget its primary */
@@ -100,7 +102,8 @@ bool model_is_forgotten(const struct model *model, int about)
             return false;
         }
     }
-    return others > 1 && (!has_replica || knows_others); /* else the two are another cluster */
+    /* Otherwise the node and its replica are another cluster. */
+    return has_witness || (others > 1 && (!has_replica || knows_others));
 }
 
 const char *model_opinion_text(enum model_opinion opinion)

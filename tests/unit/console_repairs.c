@@ -88,6 +88,19 @@ Test(console_repairs, a_replica_that_its_primary_needs_for_writes_is_not_spare)
     plan_free(&plan);
 }
 
+Test(console_repairs, a_plan_says_if_the_new_replica_cannot_take_over)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    const struct finding *finding = fake_cluster_finding(model, "no-replica");
+    for (int port = 7004; port <= 7005; port++)
+        model->nodes[fake_cluster_find(model, port)]->no_failover = true;
+    cr_assert(plan_repair(model, finding, NULL, &plan, &error), "%s", error.text);
+    expect_plan_text_with(&plan, "cluster-replica-no-failover");
+    plan_free(&plan);
+}
+
 Test(console_repairs, no_replica_is_taken_from_a_primary_that_cannot_be_examined)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -321,6 +334,17 @@ static void forget(int forgotten, unsigned viewers)
         model->nodes[index]->says_ok = knows;
         buffer_free(&text);
     }
+}
+
+Test(console_repairs, one_member_is_enough_to_show_that_a_node_was_forgotten)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    forget(2, 0x1b);
+    for (int port = 7001; port <= 7005; port++)
+        if (port != 7002 && port != 7003)
+            fake_cluster_silence(model, port);
+    cr_expect(model_is_forgotten(model, fake_cluster_find(model, 7003)));
+    cr_expect_not(model_is_forgotten(model, fake_cluster_find(model, 7002)));
 }
 
 /* 7001 has missed the election of 7004, and has forgotten that node. */
