@@ -269,6 +269,24 @@ static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
     return CLI_DONE;
 }
 
+/* Finds full disks that Redis and Valkey haven't reported yet. */
+static int rolling_test_disks(struct cli *cli)
+{
+    const struct bytes save[] = { BYTES("CLUSTER"), BYTES("SAVECONFIG") };
+    struct cli_nodes all;
+    int code = cli_nodes_choose(cli, "--at", NULL, &all);
+    if (code == CLI_DONE)
+        cli_nodes_ask(cli, &all, save, 2);
+    for (size_t i = 0; code == CLI_DONE && i < all.count; i++)
+        if (reply_is_failed_save(all.items[i].reply))
+            code = cli_fail(cli, CLI_PROBLEM,
+                "%s can't write its nodes.conf, so a rolling restart could lose its copy of the "
+                "keys. First free some space on its disk",
+                all.items[i].name);
+    cli_nodes_free(&all);
+    return code;
+}
+
 /* The command may restart the node without its data. Since the last wait for the replicas, the node
  * may have become a primary, or its primary may have failed or may have JSON by now. */
 static int rolling_guard(
@@ -500,7 +518,9 @@ static int rolling_do_all(struct cli *cli, const struct cli_nodes *nodes,
     struct rolling rolling = { .cli = cli, .arguments = arguments, .nodes = nodes, .named = named };
     bool yes = cli->options.yes;
     cli->options.yes = true; /* for the failovers */
-    int code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
+    int code = rolling_test_disks(cli);
+    if (code == CLI_DONE)
+        code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
     while (code == CLI_DONE && rolling.done < nodes->count) {
         rolling.syncs = rolling_needs_sync(&rolling);
         code = cli_plan_run_whole(cli, rolling_about(&rolling), rolling_do_next, &rolling);

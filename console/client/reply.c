@@ -138,3 +138,8 @@ bool reply_time(const redisReply *reply, int64_t *ms)
     *ms = seconds * 1000 + us / 1000;
     return true;
 }
+
+bool reply_is_failed_save(const redisReply *reply)
+{
+    return reply_is_error(reply) && strstr(reply->str, "saving") != NULL;
+}

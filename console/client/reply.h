@@ -9,6 +9,8 @@
 bool reply_is_ok(const redisReply *reply);                      /* +OK */
 bool reply_is_error(const redisReply *reply);                   /* -... */
 bool reply_error_is(const redisReply *reply, const char *code); /* the error's first word */
+/* Whether Redis or Valkey has replied to CLUSTER SAVECONFIG that it couldn't write nodes.conf. */
+bool reply_is_failed_save(const redisReply *reply);
 /* Whether there is no reply, or BUSY or LOADING, so that the same request may succeed later. */
 bool reply_is_temporary(const redisReply *reply);
 /* If the text of an error says that a node can't read a dumped value, returns the reason, which only

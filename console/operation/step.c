@@ -67,7 +67,7 @@ void step_init(struct operation *operation)
 void step_free(struct operation *operation)
 {
     model_key_count_cancel(operation->guard.count);
-    client_node_free(operation->disk.node);
+    step_disk_free(operation);
     step_close(operation);
     free(operation->connections);
     step_parts_free(operation->parts);

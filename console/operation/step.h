@@ -75,8 +75,8 @@ struct operation {
     unsigned sample_count;
 
     struct {
-        struct client_node *node; /* owned; the one that is being asked; NULL: none */
-        size_t next;              /* index in the model */
+        struct disk_test *tests; /* owned; see step_disk.c */
+        size_t count, waiting;
     } disk;
 
     /* State of the running step. */
@@ -165,6 +165,7 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
 /* Calls step_begin for the first step, unless the plan would make a node with a full disk exit:
  * then it ends the operation. */
 void step_disk_check(struct operation *operation);
+void step_disk_free(struct operation *operation);
 /* Begins the step operation->step, or ends the operation if there is none. */
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */

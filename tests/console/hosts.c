@@ -213,16 +213,16 @@ Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
         "-p %d --yes add %s --to %d", node_port(full), node_address(spare), node_port(full));
     node_expect(full, "OK", "SET unsaved 1");
     small_disk_fill(disk);
-    node_text(full, "BGSAVE");
-    wait_until(20000, node_info_is(full, "rdb_last_bgsave_status", "err"));
     cr_expect_eq(slotctl("%s", add), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
     cr_expect_eq(slotctl("%s", add), 0, "%s", slotctl_output);
     small_disk_fill(disk);
-    for (int i = 0; i < 2; i++) { /* the failover needs the vote of the primary */
-        cr_expect_eq(slotctl("-p %d --yes %s %d", node_port(full), i == 0 ? "remove" : "failover",
-                         node_port(spare)),
+    /* The failover needs the vote of the primary. */
+    const char *commands[] = { "remove", "failover", "rolling --at" };
+    for (int i = 0; i < 3; i++) {
+        cr_expect_eq(slotctl("-p %d --yes %s %d%s", node_port(full), commands[i], node_port(spare),
+                         i == 2 ? " true" : ""),
             1, "%s", slotctl_output);
         cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     }
