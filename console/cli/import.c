@@ -173,6 +173,9 @@ void import_copy_sources(void *context, struct cli_keys *keys)
             import->from = import->databases.items[j];
             if (!import->from.copied || import->failure[0] != '\0' || import->outdated)
                 continue;
+            if (import->from.number != 0 &&
+                !import_uses_database(import, &import->sources[i], import->from.number))
+                continue;
             import_open_source(import, &import->sources[i], (unsigned)import->from.number);
             import_copy_source(import);
         }

@@ -117,6 +117,8 @@ int64_t import_poll_sources(struct import *import);
 /* Counts the keys of each database again, which adds those that were empty before. Fails if the
  * cluster lacks one. Call this before a scan. */
 void import_find_databases(struct import *import);
+/* Whether this node of the source has keys in the database. It may not even have that database. */
+bool import_uses_database(struct import *import, const struct address *source, uint64_t number);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 

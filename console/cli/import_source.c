@@ -578,6 +578,18 @@ void import_find_databases(struct import *import)
     }
 }
 
+bool import_uses_database(struct import *import, const struct address *source, uint64_t number)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text, keys;
+    char name[32];
+    snprintf(name, sizeof name, "db%llu", (unsigned long long)number);
+    import_open_source(import, source, 0);
+    redisReply *reply = import_ask(import, argv, 2);
+    bool uses = reply_text(reply, &text) && reply_field(text, name, &keys);
+    freeReplyObject(reply);
+    return uses;
+}
+
 /* Functions and PEXPIRETIME were added in Redis 7.0. */
 static void import_check_version(struct import *import)
 {

@@ -586,6 +586,27 @@ static void expect_two_databases(struct cluster *copy)
     }
 }
 
+Test(console_peers, import_reads_a_source_whose_nodes_differ_in_their_databases, CASE_TEST)
+{
+    static const char config[] = "cluster-databases 4\ncluster-announce-ip 127.0.0.1\n";
+    cluster = cluster_start(1, 0, config);
+    struct node *small = cluster_add_node(cluster, NULL);
+    node_add_config(small, "cluster-databases 1\n");
+    node_kill(small);
+    node_restart(small);
+    cluster_meet_node(cluster, small);
+    cluster_wait_ok(cluster, 20000);
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0", cluster_first_port(cluster),
+                     node_port(small)),
+        0, "%s", slotctl_output);
+    fill_two_databases(cluster->nodes[0]);
+    struct cluster *copy = cluster_start(1, 0, config);
+    cr_expect_eq(slotctl("-p %d --yes import 127.0.0.1:%d", cluster_first_port(copy),
+                     cluster_first_port(cluster)),
+        0, "%s", slotctl_output);
+    expect_two_databases(copy);
+}
+
 static void all_databases_are_copied(void)
 {
     const char *folder = scratch_path("backup");
