@@ -23,7 +23,6 @@
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
-#include "console/operation/members.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -681,7 +680,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
     const char *path = arguments->words[0];
     if (!backup_folder_check(path, &backup.error))
         return cli_fail(cli, CLI_USAGE, "%s", backup.error.text);
-    if (cli_model(cli) == NULL || (members_find_forgotten(cli->model) && cli_model(cli) == NULL))
+    if (cli_model_with_forgotten(cli) == NULL)
         return CLI_NO_CONNECTION;
     int code = CLI_DONE;
     backup_wait_for_replicas(&backup);

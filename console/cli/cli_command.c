@@ -202,6 +202,12 @@ struct model *cli_model(struct cli *cli)
     return cli->model;
 }
 
+struct model *cli_model_with_forgotten(struct cli *cli)
+{
+    struct model *model = cli_model(cli);
+    return model != NULL && members_find_forgotten(model) ? cli_model(cli) : model;
+}
+
 static bool cli_has_compared_keys(void *context)
 {
     return !lost_keys_are_in_doubt(context);
@@ -240,7 +246,7 @@ static bool cli_has_no_dangerous_claim(void *context)
 struct model *cli_model_for_moves(struct cli *cli)
 {
     enum { CLAIM_MS = 5000 };
-    struct model *model = cli_model(cli);
+    struct model *model = cli_model_with_forgotten(cli);
     if (model == NULL || cli_has_no_dangerous_claim(model))
         return model;
     client_run_until(cli->client, cli_has_no_dangerous_claim, model, CLAIM_MS);

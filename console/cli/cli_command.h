@@ -120,6 +120,8 @@ int64_t cli_whole_ms(const struct cli *cli);
 /* Returns the model of the cluster that -h and -p select, after polling every node. Returns NULL
  * and stores the error if no node answers. */
 struct model *cli_model(struct cli *cli);
+/* The same, including nodes that the others have forgotten but that may have keys (members.h). */
+struct model *cli_model_with_forgotten(struct cli *cli);
 /* The same, for a command that moves slots. A primary that returns after a failover claims its old
  * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)
  * deletes the keys it has just received. So this waits a few seconds for such claims to end. */

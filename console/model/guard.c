@@ -456,7 +456,8 @@ bool guard_permits(
                guard_check_snapshot(model, peer, error);
     if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||
-                   guard_check_source(model, peer, request->leaving, error)) &&
+                   (guard_check_forgotten(model, request->leaving, error) &&
+                       guard_check_source(model, peer, request->leaving, error))) &&
                guard_check_last_copy(model, node, error) &&
                guard_check_election(model, node, error) &&
                guard_check_election(model, peer, error) &&

@@ -58,3 +58,28 @@ bool guard_check_claims(
            error_set(
                error, "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
 }
+
+static bool guard_wants_any(const struct model_node *node, const struct slot_set *slots)
+{
+    struct slot_set claimed = model_view_slots(&node->view, &node->id);
+    for (size_t m = 0; m < node->view.move_count; m++)
+        if (node->view.moves[m].importing)
+            slot_set_add(&claimed, node->view.moves[m].slot);
+    return slot_set_overlaps(&claimed, slots);
+}
+
+/* Valkey claims a slot that it is importing as soon as the source gives it up, and rejoins its
+ * cluster a minute after CLUSTER FORGET. */
+bool guard_check_forgotten(
+    const struct model *model, const struct slot_set *leaving, struct error *error)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->has_view && guard_wants_any(model->nodes[i], leaving) &&
+            model_is_forgotten(model, i))
+            return error_set(error,
+                "%s claims or imports some of these slots, and may have keys in them, but the "
+                "other "
+                "nodes have forgotten it. Run slotctl fix first",
+                finding_node_name(model, i).text);
+    return true;
+}

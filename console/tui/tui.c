@@ -83,7 +83,7 @@ static void tui_remember(struct tui *tui)
     }
 }
 
-/* A node that the others have forgotten may have the keys of slots that are open or not served. */
+/* A node that the others have forgotten may have the only copy of some keys. */
 static void tui_find_forgotten(struct tui *tui)
 {
     struct model *model = tui->live;
@@ -91,7 +91,6 @@ static void tui_find_forgotten(struct tui *tui)
         members_search_end(tui->search);
         tui->search = NULL;
     } else if (tui->search == NULL && model != NULL && model->rounds > 0 &&
-               (model->served < SLOT_COUNT || model->open > 0) &&
                (tui->searched_at == 0 || client_now() - tui->searched_at >= SEARCH_MS)) {
         tui->searched_at = client_now();
         tui->search = members_search_start(model);
