@@ -286,14 +286,13 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
  * has copied the node: replicas of Redis and Valkey follow whichever node has the address. */
 static bool guard_is_contained(const struct model_node *node, const struct model_node *holder)
 {
-    enum { PING_BYTES = 14 }; /* no write is this short */
     const struct model_figures *own = &node->figures, *its = &holder->figures;
     int64_t offset = guard_offset_in_history(node, holder);
     int64_t copied = strcmp(own->replid, its->replid) == 0    ? its->offset
                      : strcmp(own->replid, its->replid2) == 0 ? its->second_offset - 1
                                                               : -1;
     return (offset >= 0 && offset >= own->second_offset - 1 && own->offset < own->second_offset) ||
-           (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + PING_BYTES);
+           (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + RECOVERY_PING_BYTES);
 }
 
 /* The same for slotd with an append-only file, which names its position in the stream. */

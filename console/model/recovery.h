@@ -8,6 +8,8 @@
 
 /* Replicas report whole seconds, and notice a lost primary at different times. */
 enum { RECOVERY_SLACK_MS = 3000 };
+/* An idle primary adds PINGs to its replication stream. No write is this short. */
+enum { RECOVERY_PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 };
 
 /* How much of the primary's data a replica that answers has. */
 enum recovery_copy {

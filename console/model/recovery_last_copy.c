@@ -1,0 +1,258 @@
+/* Whether a replica has data that its running primary lacks, and would delete it in the next
+ * synchronization. The evidence is the replication IDs, offsets, uptimes and key counts of both. */
+#include "console/model/recovery.h"
+
+#include "console/model/shards.h"
+#include "console/model/takeover.h"
+#include <string.h>
+
+/* How much of the replica's stream the primary lacks; 0 or less: nothing, or it isn't known. */
+static int64_t recovery_count_missed_bytes(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    return strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0
+               ? replica->offset + 1 - primary->second_offset
+               : 0;
+}
+
+/* Whether the primary has been started since the replica was last connected. A replica that can't
+ * say when that was has been restarted, too, unless it has a backlog from its time as a primary.
+ * A promoted primary keeps the backlog of the old history, but one that has loaded a file has none
+ * of it. */
+static bool recovery_was_restarted(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    if (replica->link_down_for >= 0)
+        return primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
+    bool has_loaded =
+        primary->second_offset > 0 && primary->backlog_start == primary->second_offset;
+    return replica->backlog_used == 0 &&
+           (primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
+               (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
+}
+
+/* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
+ * have been disabled since. Only slotd still reports it then. */
+bool recovery_started_empty(const struct model_node *node)
+{
+    enum model_saving saving = model_node_saving(node);
+    return node->figures.loaded_keys == 0 && node->figures.loaded_offset <= 0 &&
+           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
+}
+
+bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *its = &primary->figures;
+    return recovery_was_restarted(its, &replica->figures) &&
+           strcmp(its->replid2, replica->figures.replid) != 0 &&
+           (its->keys == 0 || recovery_started_empty(primary));
+}
+
+bool recovery_is_refilled(const struct model_node *primary, const struct model_node *replica)
+{
+    return primary->figures.keys > 0 && recovery_came_back_empty(primary, replica);
+}
+
+/* Whether the primary has been restarted without writes that it had sent to the replica. A replica
+ * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
+ * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
+ * had fewer keys. */
+static bool recovery_has_gone_back(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    int64_t missed = recovery_count_missed_bytes(primary, replica);
+    bool had_fewer =
+        (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
+        (primary->keys < replica->keys &&
+            primary->keys - primary->expires < replica->keys - replica->expires);
+    return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
+           (missed > 0 && recovery_was_restarted(primary, replica) &&
+               (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
+}
+
+/* The primary of a disconnected replica whose keys a synchronization would replace with another
+ * history; or NULL. A primary with the same replication ID has everything that its replica has. */
+static const struct model_node *recovery_find_diverged_primary(
+    const struct model *model, const struct model_node *node)
+{
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || !finding_has_figures(node) ||
+        !finding_has_figures(model->nodes[index]) || node->figures.keys <= 0)
+        return NULL;
+    const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
+    bool is_in_use =
+        model->nodes[index]->slot_count > 0 || model->nodes[index]->view.move_count > 0;
+    bool has_diverged = !own->link_up && !own->loading && !its->loading && !its->replica &&
+                        is_in_use && strcmp(own->replid, its->replid) != 0 &&
+                        !model_has_other_data(model, node);
+    return has_diverged ? model->nodes[index] : NULL;
+}
+
+/* Whether a running primary has the node's replication history, or all but `slack` bytes. */
+static bool recovery_is_continued(
+    const struct model *model, const struct model_node *node, int64_t slack)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *its = &model->nodes[i]->figures;
+        if (model->nodes[i] != node && finding_has_figures(model->nodes[i]) && !its->replica &&
+            (strcmp(its->replid, node->figures.replid) == 0 ||
+                (strcmp(its->replid2, node->figures.replid) == 0 && node->figures.offset > 0 &&
+                    recovery_count_missed_bytes(its, &node->figures) <= slack)))
+            return true;
+    }
+    return false;
+}
+
+bool recovery_has_orphaned_keys(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && finding_has_figures(model->nodes[primary]) &&
+           finding_has_figures(node) && node->figures.keys > 0 && !node->figures.link_up &&
+           !node->figures.loading && !recovery_is_continued(model, node, 0);
+}
+
+bool recovery_may_have_more(const struct model *model, int replica)
+{
+    if (model_has_other_data(model, model->nodes[replica]))
+        return recovery_has_orphaned_keys(model, replica);
+    const struct model_node *primary = recovery_find_diverged_primary(model, model->nodes[replica]);
+    if (primary == NULL)
+        return false;
+    const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
+    int64_t missed = recovery_count_missed_bytes(its, own);
+    if (strcmp(its->replid2, own->replid) == 0 && missed <= 0)
+        return false;
+    /* Every full sync replaces a history, so it takes more evidence while one is in progress. */
+    return !model->nodes[replica]->syncs || missed % RECOVERY_PING_BYTES != 0 ||
+           recovery_was_restarted(its, own) || own->keys - own->keys / 10 > its->keys;
+}
+
+/* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it
+ * has received since its restart don't replace the old ones, however many there are. */
+bool recovery_is_last_copy(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica],
+                            *primary = recovery_find_diverged_primary(model, node);
+    const struct model_figures *own = &node->figures;
+    if (primary == NULL || (node->syncs && !recovery_was_restarted(&primary->figures, own)))
+        return false; /* the shard may just have shrunk while the replica was away */
+    bool has_all_writes = strcmp(primary->figures.replid2, own->replid) == 0 && own->offset > 0 &&
+                          primary->figures.second_offset > own->offset;
+    return (own->keys - own->expires > 2 * primary->figures.keys && !has_all_writes) ||
+           recovery_has_gone_back(&primary->figures, own) ||
+           recovery_came_back_empty(primary, node);
+}
+
+/* A replica of Redis or Valkey will replace its keys with whatever its primary is loading. slotd
+ * compares the two first. */
+static bool recovery_awaits_loading_primary(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && model_node_is_loading(model->nodes[primary]) &&
+           finding_has_figures(node) && !model_node_is_slotd(node) && !node->figures.link_up &&
+           node->figures.keys > 0 && !model_has_other_data(model, node);
+}
+
+/* Whether the node is running, but slotctl can't read its INFO. */
+static bool recovery_is_unreadable(const struct model_node *node)
+{
+    return node->health == MODEL_HIDDEN ||
+           (model_node_responds(node) && !model_node_is_loading(node) &&
+               (!finding_has_figures(node) || node->is_partly_known));
+}
+
+int recovery_find_unreadable(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    if (recovery_is_unreadable(node) || node->seems_alive)
+        return replica;
+    return finding_has_figures(node) && (recovery_is_unreadable(model->nodes[primary]) ||
+                                            model->nodes[primary]->seems_alive)
+               ? primary
+               : MODEL_NOBODY;
+}
+
+bool recovery_has_unknown_data(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || !(recovery_is_unreadable(node) || node->seems_alive))
+        return false;
+    bool is_online = node->told_lag >= 0 && node->told_lag_at != 0 &&
+                     node->told_lag_at == model->nodes[primary]->figures_at;
+    return !is_online && !node->listed_elsewhere;
+}
+
+bool recovery_may_be_ahead(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return false;
+    const struct model_node *primary = model->nodes[index];
+    if (!model_node_is_lost(node) && recovery_has_unknown_data(model, replica))
+        return true;
+    if (primary->contact == MODEL_SCRIPT_RUNS) /* it sends no PINGs meanwhile */
+        return finding_has_figures(node) && !node->figures.link_up && node->figures.keys > 0;
+    if (recovery_is_unreadable(primary))
+        return finding_has_figures(node) &&
+               (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
+               node->figures.keys > 0;
+    return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
+           recovery_awaits_loading_primary(model, replica);
+}
+
+bool recovery_risks_sync(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    return recovery_may_be_ahead(model, replica) ||
+           (!node->figures.link_up && model_keeps_skipped_writes(model, node));
+}
+
+bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count > 0)
+        return false;
+    struct slot_set former = model_view_slots(&node->view, &node->primary);
+    return model->nodes[primary]->replica || !slot_set_is_empty(&former);
+}
+
+bool recovery_is_isolated_with_writes(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!finding_has_figures(node) || node->figures.loading || node->slot_count > 0 ||
+        node->figures.keys <= 0 ||
+        (!model_node_is_lost(node) && !recovery_has_missed_failover(model, node)))
+        return false;
+    return (!node->replica && !node->figures.replica) ||
+           !recovery_is_continued(model, node, RECOVERY_PING_BYTES);
+}
+
+bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    const struct model_figures *figures = &node->figures;
+    bool is_full = model_node_count_connections(node) >= figures->clients_max ||
+                   finding_growth(node, figures->connections_rejected,
+                       node->earlier[0].connections_rejected) > 0;
+    return is_full && model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
+}
+
+int recovery_find_last_copy(const struct model *model, int primary)
+{
+    return model_find_replica(model, primary, recovery_is_last_copy);
+}
+
+/* A primary that was started a moment before the connection ended looks like one that was restarted
+ * a moment before the replica noticed. */
+bool recovery_is_restart_certain(const struct model_node *primary, const struct model_node *replica)
+{
+    return primary->figures.uptime <= replica->figures.link_down_for ||
+           recovery_has_gone_back(&primary->figures, &replica->figures);
+}
