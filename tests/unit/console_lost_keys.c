@@ -4,10 +4,9 @@
 #include "console/model/build.h"
 #include "tests/support/choice.h"
 #include "tests/support/fake_cluster.h"
+#include "tests/support/outage.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
-
-enum { ALL = 5461 }; /* keys of a shard */
 
 static struct model *model;
 
@@ -30,6 +29,18 @@ static void merge_at(int64_t ms)
     model->merged_at = ms;
     model->merged_wall = 1700000000000 + ms;
     findings_update(model, ms, 1700000000000 + ms);
+}
+
+/* Redis starts its full sync within five seconds. */
+Test(console_lost_keys, the_last_copy_on_a_redis_replica_is_reported_at_once)
+{
+    fake_cluster_say(model, 7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    fake_cluster_say(model, 7001, "run_id:b\r\nmaster_replid:new\r\nuptime_in_seconds:0\r\n");
+    outage_set_replica(model, ALL,
+        "redis_version:7.0.15\r\nmaster_replid:old\r\nmaster_link_down_since_seconds:1");
+    merge_at(41000);
+    cr_expect_not_null(fake_cluster_finding(model, "last-copy"));
 }
 
 Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
