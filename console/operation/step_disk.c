@@ -8,6 +8,7 @@
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
+#include "console/operation/plan_build.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
 
@@ -65,24 +66,57 @@ static bool step_disk_has_successor(
     return replica != MODEL_NOBODY && !step_disk_has_failed(operation, model->nodes[replica]);
 }
 
-/* A replica may exit while its primary has the keys, and a primary if a replica has them and the
- * plan is a failover that can succeed, because that may be urgent. */
+/* Whether a step needs the node. One that is only reset and forgotten isn't needed. */
+static bool step_disk_is_needed(const struct plan *plan, const struct model_node *node)
+{
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind != PLAN_RESET && step->kind != PLAN_FORGET && step->node != PLAN_NO_NODE &&
+            node_id_equal(&plan->nodes[step->node].id, &node->id))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the primary of a replica, or the sibling that takes over, has all its keys. */
+static bool step_disk_is_redundant(const struct model *model, int replica, int successor)
+{
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    if (primary == MODEL_NOBODY)
+        return false;
+    if (!model_node_is_lost(model->nodes[primary]))
+        return !recovery_risks_sync(model, replica);
+    if (successor == MODEL_NOBODY || plan_primary_of(model, successor) != primary)
+        return false;
+    struct recovery recovery = recovery_find(model, primary, successor);
+    for (unsigned h = 0; h < recovery.other_count; h++)
+        if (recovery.others[h].node == replica)
+            return false;
+    return recovery.copy == RECOVERY_FULL_COPY;
+}
+
+/* A primary that exits may be restarted with an old file before it is replaced, and its replicas
+ * would copy that. So it may exit only when it hands over, or while a last copy takes over in
+ * another shard, which can't wait. */
 static bool step_disk_may_exit(const struct operation *operation, int index)
 {
     const struct model *model = operation->options.model;
     const struct model_node *node = model->nodes[index];
     const struct plan *plan = &operation->plan;
-    const struct plan_step *first = &plan->steps[0];
-    bool fails_over = first->kind == PLAN_FAILOVER_STEP;
-    if (node->figures.keys <= 0)
+    int successor = plan->steps[0].kind == PLAN_FAILOVER_STEP
+                        ? step_node_index(operation, plan->steps[0].node)
+                        : MODEL_NOBODY;
+    if (step_disk_is_needed(plan, node))
+        return false;
+    if (node->figures.keys <= 0 && node->slot_count == 0)
         return true;
-    if (!node->replica)
-        return fails_over && step_disk_has_successor(operation, node) &&
-               (plan->mode == PLAN_FAILOVER_TAKEOVER || step_disk_has_votes(operation));
-    int primary = model_find_id(model, &node->primary);
-    return primary != MODEL_NOBODY && !model_node_is_lost(model->nodes[primary]) &&
-           !recovery_is_last_copy(model, index) &&
-           !(fails_over && node_id_equal(&plan->nodes[first->node].id, &node->id));
+    if (node->replica)
+        return step_disk_is_redundant(model, index, successor);
+    return successor != MODEL_NOBODY &&
+           (plan_primary_of(model, successor) == index ||
+               recovery_is_last_copy(model, successor)) &&
+           (node->figures.keys <= 0 || step_disk_has_successor(operation, node)) &&
+           (plan->mode == PLAN_FAILOVER_TAKEOVER || step_disk_has_votes(operation));
 }
 
 static void step_disk_refuse(struct operation *operation, const struct model_node *node)

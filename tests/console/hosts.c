@@ -228,3 +228,22 @@ Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
     }
     node_expect(spare, "1", "DBSIZE");
 }
+
+/* It could be restarted with an old file before its replica takes over. */
+Test(console_hosts, no_failover_makes_the_primary_of_another_shard_exit, VARIANT_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    disk = small_disk_mount(400);
+    cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\nenable-protected-configs yes\n");
+    struct node *full = cluster->nodes[0];
+    node_expect(full, "OK", "SET {06S} 1");
+    node_expect(full, "OK", "CONFIG SET dir %s", disk);
+    small_disk_fill(disk);
+    int port = node_port(cluster->nodes[1]);
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(full)), 0, "%s", slotctl_output);
+    node_wait_exit(full, 60000);
+    node_expect(cluster_owner_of_slot(cluster, 0), "1", "GET {06S}");
+}

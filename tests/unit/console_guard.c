@@ -192,13 +192,11 @@ Test(console_guard, a_failover_warns_of_a_primary_that_may_exit, VARIANT_TEST)
 {
     struct plan plan;
     struct error error;
-    fake_cluster_say(model, 7002, "valkey_version:9.1.0\r\nrdb_last_bgsave_status:err\r\n");
-    fake_cluster_say(model, 7003, "slotd_version:0.1.0\r\nrdb_last_bgsave_status:err\r\n");
+    fake_cluster_say(model, 7001, "valkey_version:9.1.0\r\nrdb_last_bgsave_status:err\r\n");
     cr_assert(
         plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error),
         "%s", error.text);
-    cr_expect(strstr(plan.notes, "7002 reports a disk error") && !strstr(plan.notes, "7003"), "%s",
-        plan.notes);
+    cr_expect_not_null(strstr(plan.notes, "7001 reports a disk error"), "%s", plan.notes);
     plan_free(&plan);
 }
 
