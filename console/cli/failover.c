@@ -12,6 +12,22 @@ static int failover_check(struct cli *cli, const struct cli_arguments *arguments
     return CLI_DONE;
 }
 
+/* A refusal names only the first risk, but --accept-loss accepts all of them. */
+static int failover_refuse(
+    struct cli *cli, int node, enum plan_failover_mode mode, const struct error *why)
+{
+    struct plan plan;
+    struct error ignored;
+    if (mode == PLAN_FAILOVER_PLAIN || strstr(why->text, "--accept-loss") == NULL ||
+        !plan_failover_lossy(cli->model, node, mode, RECOVERY_OLD_COPY, &plan, &ignored))
+        return cli_fail(cli, CLI_PROBLEM, "%s", why->text);
+    int code = cli_fail(cli, CLI_PROBLEM,
+        "%s\nwarning: --accept-loss accepts all of the following; --dry-run shows the details. %s",
+        why->text, plan_losses(&plan));
+    plan_free(&plan);
+    return code;
+}
+
 static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     bool force = arguments->values[FAILOVER_FORCE] != NULL;
@@ -36,7 +52,7 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
         plan_free(&plan);
         possible = false;
     }
-    return possible ? cli_plan_run(cli, &plan) : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return possible ? cli_plan_run(cli, &plan) : failover_refuse(cli, node, mode, &error);
 }
 
 const struct cli_command failover_command = {

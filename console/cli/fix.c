@@ -230,11 +230,13 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
     if (finding->slots == NULL || !plan_repair(fix->cli->model, finding,
                                       &(struct plan_loss){ finding->slots }, &plan, &ignored))
         return fix_leave(fix, finding, why);
-    plan_free(&plan);
     struct buffer text = { 0 };
     buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
     fix_write_lossy(fix, finding, &text);
     buffer_append_text(&text, fix_exceeds_range(fix, finding) ? ", without --range" : "");
+    if (plan.kind == PLAN_FAILOVER) /* `why` names only the first risk */
+        buffer_printf(&text, "\n  warning: %s", plan_losses(&plan));
+    plan_free(&plan);
     buffer_terminate(&text);
     fix_leave(fix, finding, text.data);
     buffer_free(&text);

@@ -228,11 +228,6 @@ bool guard_check_take_over(
             recovery.can_be_elected ? "force" : "takeover");
     if (!request->accepts_loss && !guard_check_other_members(model, request->node, primary, error))
         return false;
-    int rival = majority_find_cut_off_replica(model, primary);
-    if (!request->accepts_loss && rival != MODEL_NOBODY)
-        return error_set(error, "%s. Then run slotctl failover %s --takeover --accept-loss",
-            majority_describe_rival(model, rival).text,
-            finding_node_name(model, request->node).text);
     struct error first;
     if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
         return error_set(error,
@@ -244,5 +239,11 @@ bool guard_check_take_over(
             finding_node_name(model, request->node).text,
             recovery.can_be_elected && model_node_is_lost(model->nodes[primary]) ? "force"
                                                                                  : "takeover");
-    return guard_check_capacity(model, request, &recovery, error);
+    if (!guard_check_capacity(model, request, &recovery, error))
+        return false;
+    int rival = majority_find_cut_off_replica(model, primary);
+    return request->accepts_loss || rival == MODEL_NOBODY ||
+           error_set(error, "%s. Then run slotctl failover %s --takeover --accept-loss",
+               majority_describe_rival(model, rival).text,
+               finding_node_name(model, request->node).text);
 }

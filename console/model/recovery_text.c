@@ -4,6 +4,7 @@
 #include "console/model/capacity.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
+#include "console/model/majority.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
@@ -163,12 +164,17 @@ struct finding_text recovery_describe_loss(
     };
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
-    char loss[160];
+    char loss[240];
     text_print(loss, sizeof loss,
         recovery->undoes_writes
             ? "all writes that %s has accepted since the replica was last connected are lost"
             : losses[recovery->copy],
         name.text);
+    int rival = majority_find_cut_off_replica(model, primary);
+    if (rival != MODEL_NOBODY && recovery->copy == RECOVERY_FULL_COPY && !recovery->undoes_writes)
+        text_print(loss, sizeof loss,
+            "the last writes to %s are lost, as are all writes to %s if it has been elected",
+            name.text, finding_node_name(model, rival).text);
     bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
     text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,
         recovery->strays > 0 ? "apart from keys of other shards, " : "",
@@ -498,6 +504,12 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text,
             format_duration(&age, model->nodes[recovery->replica]->figures.link_down_for * 1000),
             replica.text);
+    int rival = majority_find_cut_off_replica(model, primary);
+    if (rival != MODEL_NOBODY)
+        len += text_print(text + len, size - len,
+            "make sure that the unreachable primaries haven't elected %s, or all writes to it will "
+            "be lost. Then ",
+            finding_node_name(model, rival).text);
     if (!recovery->has_ended)
         len += text_print(text + len, size - len,
             "make sure that %s isn't running, which slotctl can't verify from here, and ",

@@ -134,7 +134,7 @@ struct plan {
     char notes[4096];   /* what one should know before confirming; lines that end with '\n' */
     /* How its slots move, in a sentence. Empty for a repair, and if the user has chosen MIGRATE. */
     char method[320];
-    char losses[200]; /* see plan_losses */
+    char losses[400]; /* see plan_losses */
     struct {
         size_t start, end;
     } memory_notes; /* the bytes of `notes` that are about nodes without room */

@@ -91,6 +91,8 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         plan_add_loss(plan, losses[recovery->undoes_writes ? RECOVERY_OLD_COPY : recovery->copy]);
     if (recovery->lost_has_more)
         plan_add_loss(plan, "A replica that is down may have more keys.");
+    if (recovery->drops_keys)
+        plan_add_loss(plan, "The new primary will evict keys or expire them early.");
     if (recovery->strays == RECOVERY_STRAYS_UNKNOWN)
         plan_add_loss(plan, "Keys of other shards may be deleted.");
     else if (recovery->strays > 0)
@@ -119,20 +121,6 @@ void plan_failover_note_followers(
             "will have %lld running replica%s",
             finding_node_name(model, successor).text, (long long)least, (long long)followers,
             followers == 1 ? "" : "s");
-}
-
-/* step_disk.c lets a failover proceed if such a primary has a replica, because it may be urgent. */
-static void plan_failover_note_full_disks(struct plan *plan, const struct model *model)
-{
-    for (int n = 0; n < (int)model->node_count; n++) {
-        const struct model_node *node = model->nodes[n];
-        if (!node->replica && finding_has_figures(node) && !model_node_is_slotd(node) &&
-            model_node_has_disk_error(node))
-            plan_note(plan,
-                "warning: %s reports a disk error. If it can't save its nodes.conf, this failover "
-                "can make it exit. To prevent that, first free some space on its disk",
-                finding_node_name(model, n).text);
-    }
 }
 
 /* Which writes the replica may lack although it is in sync; empty: none. */
@@ -215,7 +203,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         int rival = majority_find_cut_off_replica(model, primary);
         if (rival != MODEL_NOBODY) {
-            plan_add_loss(plan, "Writes to another replica may be lost.");
+            plan_add_loss(
+                plan, "Another replica may have been elected, and would lose its writes.");
             plan_note(plan, "warning: %s", majority_describe_rival(model, rival).text);
         }
         if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)
@@ -283,7 +272,12 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);
     plan_failover_note_followers(plan, model, primary, replica, MODEL_NOBODY);
-    plan_failover_note_full_disks(plan, model);
+    const struct model_node *old = model->nodes[primary];
+    if (finding_has_figures(old) && !model_node_is_slotd(old) && model_node_has_disk_error(old))
+        plan_note(plan,
+            "warning: %s reports a disk error. If it can't save its nodes.conf, this failover can "
+            "make it exit. To prevent that, first free some space on its disk",
+            plan->nodes[from].name);
     return true;
 }
 

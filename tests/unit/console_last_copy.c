@@ -302,6 +302,8 @@ Test(console_last_copy, a_takeover_beside_a_sibling_that_may_have_been_elected_n
         "%s", error.text);
     cr_expect_not_null(strstr(plan.notes, "may have elected 7004"), "%s", plan.notes);
     cr_expect(plan.steps[0].accepts_loss);
+    cr_expect_not_null(strstr(plan_losses(&plan), "may have been elected"));
+    outage_expect_recovery_advice(model, "haven't elected 7004", true);
     plan_free(&plan);
 }
 
