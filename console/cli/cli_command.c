@@ -302,7 +302,7 @@ int cli_read_addresses(
 int cli_read_node(struct cli *cli, const struct cli_arguments *arguments, int *node)
 {
     struct error error;
-    const struct model *model = cli_model(cli);
+    const struct model *model = cli_model_with_forgotten(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     *node = model_find_node(model, bytes_of(arguments->words[0]), &error);

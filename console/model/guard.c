@@ -455,14 +455,15 @@ bool guard_permits(
                guard_check_snapshot(model, peer, error);
     if (request->action == GUARD_MOVE)
         return (request->leaving == NULL ||
-                   (guard_check_forgotten(model, request->leaving, error) &&
+                   (guard_check_forgotten(model, node, request->leaving, error) &&
                        guard_check_source(model, peer, request->leaving, error))) &&
                guard_check_last_copy(model, node, error) &&
                guard_check_election(model, node, error) &&
                guard_check_election(model, peer, error) &&
                clocks_check_move(model, node, peer, error);
     if (request->action == GUARD_RETIRE)
-        return guard_check_retire(model, node, error);
+        return guard_check_forgotten(model, MODEL_NOBODY, &model->nodes[node]->slots, error) &&
+               guard_check_retire(model, node, error);
     if (model_node_is_lost(model->nodes[node]))
         return error_set(error, "%s %s", finding_node_name(model, node).text,
             finding_node_state(model->nodes[node]).text);
@@ -471,6 +472,7 @@ bool guard_permits(
             finding_node_name(model, node).text, finding_node_name(model, peer).text);
     if (request->action == GUARD_TAKE_OVER)
         return guard_check_take_over(model, request, error);
-    return guard_check_hand_over(model, node, peer, error) &&
+    return guard_check_forgotten(model, node, &model->nodes[peer]->slots, error) &&
+           guard_check_hand_over(model, node, peer, error) &&
            (request->accepts_loss || guard_check_skipped(model, node, error));
 }

@@ -95,7 +95,7 @@ int guard_primary_of(const struct model *model, int node);
 bool guard_check_claims(
     const struct model *model, const struct guard_request *request, struct error *error);
 bool guard_check_forgotten(
-    const struct model *model, const struct slot_set *leaving, struct error *error);
+    const struct model *model, int receiver, const struct slot_set *slots, struct error *error);
 bool guard_check_retire(const struct model *model, int node, struct error *error);
 bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error);

@@ -71,15 +71,16 @@ static bool guard_wants_any(const struct model_node *node, const struct slot_set
 /* Valkey claims a slot that it is importing as soon as the source gives it up, and rejoins its
  * cluster a minute after CLUSTER FORGET. */
 bool guard_check_forgotten(
-    const struct model *model, const struct slot_set *leaving, struct error *error)
+    const struct model *model, int receiver, const struct slot_set *slots, struct error *error)
 {
     for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->has_view && guard_wants_any(model->nodes[i], leaving) &&
+        if (model->nodes[i]->has_view &&
+            (i == receiver || guard_wants_any(model->nodes[i], slots)) &&
             model_is_forgotten(model, i))
             return error_set(error,
-                "%s claims or imports some of these slots, and may have keys in them, but the "
-                "other "
-                "nodes have forgotten it. Run slotctl fix first",
-                finding_node_name(model, i).text);
+                "the other nodes have forgotten %s, which %s. Run slotctl fix first",
+                finding_node_name(model, i).text,
+                i == receiver ? "would receive the slots"
+                              : "claims or imports some of these slots, and may have keys in them");
     return true;
 }

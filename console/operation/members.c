@@ -181,14 +181,15 @@ static bool members_is_of_cluster(const struct model *model, const struct model_
 }
 
 /* Whether the node with this view may have keys that no node of the model has. One whose shard's
- * slots all have other owners was forgotten on purpose, unless it has just received them. */
+ * slots all have other owners was forgotten on purpose. One that was last seen importing keeps its
+ * keys even if it has closed the slots since. */
 static bool members_is_missed(
     const struct model *model, const struct model_view *view, bool was_importing)
 {
     const struct model_view_node *own = model_view_own(view);
     struct slot_set slots =
         model_view_slots(view, node_id_is_set(&own->primary) ? &own->primary : &own->id);
-    bool missed = members_is_importing(view) || (was_importing && own->range_count > 0);
+    bool missed = members_is_importing(view) || was_importing;
     int primary =
         node_id_is_set(&own->primary) ? model_find_id(model, &own->primary) : MODEL_NOBODY;
     for (unsigned s = 0; s < SLOT_COUNT; s++)

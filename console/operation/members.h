@@ -20,7 +20,7 @@ void members_mark_importing(const struct node_id *id, bool importing);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
- * that have slots without another owner, or are importing slots or have just done so, become seeds
+ * that have slots without another owner, or were last seen importing slots, become seeds
  * of the model. Returns whether there are any. */
 bool members_find_forgotten(struct model *model);
 

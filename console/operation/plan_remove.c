@@ -121,6 +121,9 @@ bool plan_remove(
         plan_free(plan);
         return error_set(error, "no other node is reachable, so none can forget it");
     }
+    for (int i = 0; i < (int)model->node_count; i++) /* it would bring the node back */
+        if (plan_primary_of(model, i) != node && model_is_forgotten(model, i))
+            plan_add_node(plan, model, i);
     plan_note_needed_replica(plan, model, node);
     bool stays_known = false;
     for (size_t i = 0; i < model->node_count; i++) {

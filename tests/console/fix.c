@@ -617,7 +617,12 @@ Test(console_fix, a_reshard_stops_if_its_target_is_forgotten, CASE_TEST)
     cr_expect_eq(slotctl("-p %d resume 1 --back --yes", port), 1, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(cluster->nodes[1])), 1);
-    cr_expect(slotctl_printed("have forgotten it"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the other nodes have forgotten"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d replace %d %s --yes", port, port,
+                     node_address(node_start("cluster-enabled yes\n"))),
+        1);
+    cr_expect(slotctl_printed("the other nodes have forgotten"), "%s", slotctl_output);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(node_integer(cluster_owner_of_slot(cluster, 0), "DBSIZE"), SLOTCTL_BALLAST);
 }
