@@ -502,16 +502,19 @@ static bool aof_files_need_upgrade(struct aof_files *files, const struct aof_man
            aof_files_size(files, files->filename) < 0;
 }
 
-bool aof_files_upgrade(struct aof_files *files, bool *done, struct error *error)
+bool aof_files_find_old(struct aof_files *files, bool *found, struct error *error)
 {
     struct aof_manifest manifest;
-    *done = false;
     if (!aof_files_read(files, &manifest, error))
         return false;
-    bool wanted = aof_files_need_upgrade(files, &manifest);
+    *found = aof_files_need_upgrade(files, &manifest);
     aof_manifest_free(&manifest);
-    if (!wanted)
-        return true;
+    return true;
+}
+
+bool aof_files_upgrade(struct aof_files *files, struct error *error)
+{
+    struct aof_manifest manifest = { 0 };
     if (!aof_files_enter(files, true, error))
         return false;
     aof_manifest_add_old_base(&manifest, files->filename);
@@ -524,6 +527,5 @@ bool aof_files_upgrade(struct aof_files *files, bool *done, struct error *error)
             "cannot move the old append-only file to this directory", error);
     if (fsync(files->fd) != 0 || fsync(files->dir_fd) != 0)
         return aof_files_error(files, files->filename, "cannot sync the directory", error);
-    *done = true;
     return true;
 }

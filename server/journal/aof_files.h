@@ -33,9 +33,11 @@ bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, st
 /* Opens dir/dirname. If it does not exist, it is created with `create`; otherwise the result is
  * true and fd stays -1. */
 bool aof_files_enter(struct aof_files *files, bool create, struct error *error);
-/* If dir has an append-only file of a Redis before version 7: writes a manifest with that file as
- * the base, then moves it into dirname. *done: there was such a file. */
-bool aof_files_upgrade(struct aof_files *files, bool *done, struct error *error);
+/* *found: dir has an append-only file of a Redis before version 7, which no newer files replace.
+ * Fails if the manifest can't be read. */
+bool aof_files_find_old(struct aof_files *files, bool *found, struct error *error);
+/* Writes a manifest with that file as the base, then moves the file into dirname. */
+bool aof_files_upgrade(struct aof_files *files, struct error *error);
 /* Reads the manifest; an empty one if there is none, and no other files with data either. Fails
  * if the manifest has lost the line of a file with data. */
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error);

@@ -67,8 +67,8 @@ static bool aof_load_advise_fix(const struct input *in, struct error *error)
     enum { TEXT = 120 }; /* the advice without the path */
     struct error fault = *error;
     char path[sizeof error->text];
-    size_t len =
-        text_print(path, sizeof path, "%s/%s.manifest", in->files->dirname, in->files->filename);
+    size_t len = text_print(path, sizeof path, "%s/%s%s", in->files->dirname, in->files->filename,
+        in->files->fd == in->files->dir_fd ? "" : ".manifest");
     if (in->last && aof_load_can_truncate(in))
         error_set(error,
             "%.*s. If there is none, slotd-check-aof --fix --at %lld %s removes the remaining %lld "
@@ -446,33 +446,35 @@ bool aof_load_check(const struct aof_files *files, const char *name, bool last,
 }
 
 /* Checks that all files exist, and adds up their sizes. */
-static bool aof_load_measure(struct aof *aof, int64_t *total, struct error *error)
+static bool aof_load_measure(const struct aof_files *files, const struct aof_manifest *manifest,
+    int64_t *total, struct error *error)
 {
     *total = 0;
-    for (size_t i = 0; i < aof->manifest.count; i++) {
-        const struct aof_file *file = &aof->manifest.files[i];
-        int64_t size = file->type == AOF_HISTORY ? 0 : aof_files_size(&aof->files, file->name);
+    for (size_t i = 0; i < manifest->count; i++) {
+        const struct aof_file *file = &manifest->files[i];
+        int64_t size = file->type == AOF_HISTORY ? 0 : aof_files_size(files, file->name);
         if (size < 0)
-            return aof_load_report_missing(&aof->files, file->name, error);
+            return aof_load_report_missing(files, file->name, error);
         *total += size;
     }
     return true;
 }
 
-static bool aof_load_all_files(struct aof *aof, const struct aof_loader *loader,
+static bool aof_load_all_files(struct aof *aof, const struct aof_files *files,
+    const struct aof_manifest *manifest, const struct aof_loader *loader,
     struct aof_load_result *result, struct error *error)
 {
     int64_t total;
-    if (!aof_load_measure(aof, &total, error))
+    if (!aof_load_measure(files, manifest, &total, error))
         return false;
     if (loader->progress)
         loader->progress(loader->context, 0, total);
-    for (size_t i = 0; i < aof->manifest.count; i++) {
-        const struct aof_file *file = &aof->manifest.files[i];
+    for (size_t i = 0; i < manifest->count; i++) {
+        const struct aof_file *file = &manifest->files[i];
         if (file->type == AOF_HISTORY)
             continue;
-        struct input in = { .files = &aof->files,
-            .last = aof_files_is_last_written(&aof->files, &aof->manifest, i),
+        struct input in = { .files = files,
+            .last = aof_files_is_last_written(files, manifest, i),
             .may_truncate = atomic_load(&aof->load_truncated),
             .loader = loader,
             .result = result,
@@ -495,41 +497,56 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_loader *loader,
     return true;
 }
 
-/* Reads the manifest. An append-only file of an older Redis gets one first. */
-static bool aof_load_manifest(struct aof *aof, struct error *error)
+/* Reads the manifest, unless there is an append-only file of a Redis before version 7. */
+static bool aof_load_manifest(struct aof *aof, bool *is_old, struct error *error)
 {
-    bool upgraded;
-    if (!aof_files_enter(&aof->files, false, error) ||
-        !aof_files_upgrade(&aof->files, &upgraded, error) ||
-        !aof_files_read_once(&aof->files, &aof->manifest, error))
-        return false;
-    if (upgraded) {
-        log_write(LOG_NOTICE,
-            "Moved the append-only file %s, which has the format of Redis before 7.0, to the "
-            "directory %s",
-            aof->files.filename, aof->files.dirname);
-    }
-    return true;
+    return aof_files_enter(&aof->files, false, error) &&
+           aof_files_find_old(&aof->files, is_old, error) &&
+           (*is_old || aof_files_read_once(&aof->files, &aof->manifest, error));
 }
 
 bool aof_has_files(struct aof *aof)
 {
     struct error ignored;
+    bool is_old;
     pthread_mutex_lock(&aof->files_mutex);
-    bool has = aof_load_manifest(aof, &ignored) && aof->manifest.count > 0;
+    bool has = aof_load_manifest(aof, &is_old, &ignored) && (is_old || aof->manifest.count > 0);
     pthread_mutex_unlock(&aof->files_mutex);
     return has;
+}
+
+/* The file is moved only after it has been loaded. If it is refused, the old server can be started
+ * again; without the file, it would start empty. */
+static bool aof_load_old_file(struct aof *aof, const struct aof_loader *loader,
+    struct aof_load_result *result, struct error *error)
+{
+    struct aof_files in_dir = aof->files;
+    struct aof_manifest manifest = { 0 };
+    in_dir.fd = in_dir.dir_fd;
+    in_dir.dirname = ".";
+    aof_manifest_add_old_base(&manifest, in_dir.filename);
+    bool good = aof_load_all_files(aof, &in_dir, &manifest, loader, result, error);
+    aof_manifest_free(&manifest);
+    if (!good || !aof_files_upgrade(&aof->files, error))
+        return false;
+    log_write(LOG_NOTICE,
+        "Moved the append-only file %s, which has the format of Redis before 7.0, to the "
+        "directory %s",
+        aof->files.filename, aof->files.dirname);
+    return aof_files_read_once(&aof->files, &aof->manifest, error);
 }
 
 static bool aof_load_directory(struct aof *aof, const struct aof_loader *loader,
     struct aof_load_result *result, struct error *error)
 {
-    if (!aof_load_manifest(aof, error))
+    bool is_old;
+    if (!aof_load_manifest(aof, &is_old, error))
         return false;
-    result->found = aof->manifest.count > 0;
+    result->found = is_old || aof->manifest.count > 0;
     if (!result->found)
         return true;
-    if (!aof_load_all_files(aof, loader, result, error))
+    if (is_old ? !aof_load_old_file(aof, loader, result, error)
+               : !aof_load_all_files(aof, &aof->files, &aof->manifest, loader, result, error))
         return false;
     aof_rewrite_collect_history(aof);
     aof_files_delete_temporary(&aof->files);

@@ -174,3 +174,15 @@ Test(aof_load, an_appendonly_aof_of_redis_6_is_moved_into_the_directory)
     cr_expect_not(file_exists(test_aof_path(folder, "appendonly.aof")));
     test_aof_expect(folder, 4);
 }
+
+Test(aof_load, a_damaged_appendonly_aof_of_redis_6_stays_where_it_is)
+{
+    const char *folder = scratch_folder(), *path = scratch_printf("%s/appendonly.aof", folder);
+    file_write_text(path, NUMBER_0 "damage\r\n" NUMBER_1);
+    struct test_aof_content loaded = test_aof_load_folder(folder);
+    cr_expect_not(loaded.ok);
+    cr_expect_not_null(
+        strstr(loaded.error.text, " ./appendonly.aof removes"), "%s", loaded.error.text);
+    cr_expect(file_exists(path));
+    cr_expect_not(file_exists(test_aof_path(folder, MANIFEST)));
+}
