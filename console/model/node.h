@@ -200,6 +200,7 @@ struct model_last_seen {
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
     bool is_replica;            /* the slots are those of its primary, which was down */
+    bool had_surplus;           /* see model_has_surplus */
     enum model_saving saving;
 };
 

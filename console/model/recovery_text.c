@@ -321,7 +321,8 @@ static bool recovery_is_covered(const struct model *model, int index, int primar
 {
     const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
     return primary == index ||
-           (node->replica && !model_node_is_lost(other) && recovery_has_followed(node, other));
+           (node->replica && !node->last_seen.had_surplus && !model_node_is_lost(other) &&
+               recovery_has_followed(node, other));
 }
 
 /* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests
@@ -336,7 +337,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     if (recovery_lacks_most(model, node, other->figures.keys))
         return "lacks most of the keys that it had";
     struct model_last_seen known = recovery_last_known(node);
-    if (recovery_count_rolled_back(&known, other) > 0)
+    if (node->last_seen.had_surplus || recovery_count_rolled_back(&known, other) > 0)
         return "lacks some of the writes that it had";
     if (other->figures.uptime >= 0 &&
         other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)

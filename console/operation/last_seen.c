@@ -46,6 +46,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .slots = (unsigned)slots,
         .slots_crc = (unsigned)json_integer_value(json_object_get(json, "slots_crc")),
         .is_replica = json_is_true(json_object_get(json, "is_replica")),
+        .had_surplus = json_is_true(json_object_get(json, "had_surplus")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
     text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
@@ -74,8 +75,12 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
     enum model_saving saving = model_node_saving(node);
+    /* Without a connection, it can't be compared with its primary, and has not copied it. */
+    bool has_surplus =
+        model_has_surplus(model, node) || (seen->had_surplus && node->replica && !figures->link_up);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
-        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
+        seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
+        lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         figures->average_ttl / 2 <= seen->average_ttl &&
@@ -86,8 +91,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:i}", "at",
-                   (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:i}",
+                   "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
                    "unsaved_changes", (json_int_t)figures->unsaved_changes, "replid2",
@@ -95,8 +100,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    (json_int_t)figures->offset, "slots",
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
-                   (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "saving",
-                   (int)saving)) == 0;
+                   (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
+                   has_surplus, "saving", (int)saving)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
