@@ -1,5 +1,6 @@
 /* Nodes are changed one at a time. If one refuses, the earlier ones are restored to their old
- * values. For requirepass, all nodes are first checked for whether that would be possible. */
+ * values. For requirepass, all nodes are first checked for whether that would be possible. For a
+ * directive that nodes.conf records, their disks are tested first, as in step_disk.c. */
 #include "console/operation/config_change.h"
 
 #include "common/memory.h"
@@ -189,6 +190,32 @@ static void config_change_on_default_user(void *context, struct client_answer *a
     config_change_go_on(change);
 }
 
+/* Whether all nodes record the value of the directive in their nodes.conf. */
+static bool config_change_is_announced(const char *directive)
+{
+    return bytes_start_with(bytes_of(directive), BYTES("cluster-announce-")) ||
+           strcmp(directive, "port") == 0 || strcmp(directive, "tls-port") == 0 ||
+           strcmp(directive, "tls-cluster") == 0 || strcmp(directive, "availability-zone") == 0;
+}
+
+static bool config_change_saves_nodes_conf(const char *directive)
+{
+    return config_change_is_announced(directive) || strstr(directive, "-no-failover") != NULL;
+}
+
+static void config_change_on_saved(void *context, struct client_answer *answer)
+{
+    struct config_change *change = context;
+    change->sent = NULL;
+    if (reply_is_failed_save(answer->reply))
+        config_change_refused(change,
+            "it can't write its nodes.conf, so this change could make it exit. First free some "
+            "space on its disk");
+    else
+        change->next++;
+    config_change_go_on(change);
+}
+
 /* Somebody else may have changed the value while the user was asked for confirmation. */
 static void config_change_on_read(void *context, struct client_answer *answer)
 {
@@ -257,6 +284,11 @@ static struct client_node *config_change_connection(struct config_change *change
 static void config_change_send(struct config_change *change, const char *value)
 {
     struct client_node *node = config_change_connection(change);
+    if (change->phase == CHECKING && config_change_saves_nodes_conf(change->directive)) {
+        change->sent = client_node_send_words(
+            node, 0, config_change_on_saved, change, "CLUSTER", "SAVECONFIG", NULL);
+        return;
+    }
     if (change->phase == CHECKING) {
         change->sent = client_node_send_words(
             node, 0, config_change_on_default_user, change, "ACL", "GETUSER", "default", NULL);
@@ -279,7 +311,8 @@ static void config_change_go_on(struct config_change *change)
         const char *id = change->nodes[change->next].id.text;
         const json_t *to = json_object_get(change->to, id);
         const json_t *value = change->phase == REVERTING ? json_object_get(change->from, id) : to;
-        if (to != NULL && value != NULL) {
+        if ((to != NULL && value != NULL) ||
+            (change->phase == CHECKING && config_change_is_announced(change->directive))) {
             config_change_send(change, json_string_value(value));
             return;
         }
@@ -394,7 +427,10 @@ struct config_change *config_change_start(struct client *client,
     change->count = request->count;
     change->rewrite = request->rewrite;
     change->undo = request->undo;
-    change->phase = strcmp(request->directive, "requirepass") == 0 ? CHECKING : CHANGING;
+    change->phase = strcmp(request->directive, "requirepass") == 0 ||
+                            config_change_saves_nodes_conf(request->directive)
+                        ? CHECKING
+                        : CHANGING;
     change->client = client;
     change->model = request->model;
     change->done = done;

@@ -123,6 +123,25 @@ void plan_failover_note_followers(
             followers == 1 ? "" : "s");
 }
 
+const char plan_failover_restart_risk[] = ". If it is restarted before a replica has taken over, "
+                                          "its shard loses the keys that it hasn't saved";
+
+/* The primaries that step_disk.c lets exit. */
+static void plan_failover_note_full_disks(
+    struct plan *plan, const struct model *model, int replica, int primary)
+{
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (node->slot_count > 0 && finding_has_figures(node) && !model_node_is_slotd(node) &&
+            model_node_has_disk_error(node) &&
+            (n == primary || recovery_is_last_copy(model, replica)))
+            plan_note(plan,
+                "warning: %s reports a disk error, so this failover can make it exit%s. To prevent "
+                "that, first free some space on its disk",
+                finding_node_name(model, n).text, plan_failover_restart_risk);
+    }
+}
+
 /* Which writes the replica may lack although it is in sync; empty: none. */
 static struct finding_text plan_failover_describe_gap(
     const struct model *model, int replica, int primary)
@@ -272,12 +291,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);
     plan_failover_note_followers(plan, model, primary, replica, MODEL_NOBODY);
-    const struct model_node *old = model->nodes[primary];
-    if (finding_has_figures(old) && !model_node_is_slotd(old) && model_node_has_disk_error(old))
-        plan_note(plan,
-            "warning: %s reports a disk error. If it can't save its nodes.conf, this failover can "
-            "make it exit. To prevent that, first free some space on its disk",
-            plan->nodes[from].name);
+    plan_failover_note_full_disks(plan, model, replica, primary);
     return true;
 }
 

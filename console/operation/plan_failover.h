@@ -24,4 +24,7 @@ bool plan_failover_check_consent(
 void plan_failover_note_followers(
     struct plan *plan, const struct model *model, int primary, int successor, int leaving);
 
+/* Continues the warning that a primary may exit. */
+extern const char plan_failover_restart_risk[];
+
 #endif

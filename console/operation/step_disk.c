@@ -4,11 +4,15 @@
  * operation, all these nodes are asked to save that file, with CLUSTER SAVECONFIG, whose failure is
  * harmless. */
 #include "common/memory.h"
+#include "common/text.h"
+#include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_failover.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
 
@@ -21,16 +25,18 @@ struct disk_test {
 
 static bool step_disk_changes_cluster(const struct plan *plan)
 {
-    static const bool changes[PLAN_STEP_KINDS] = { [PLAN_ADD_SLOTS] = true,
-        [PLAN_MEET] = true,
-        [PLAN_REPLICATE] = true,
-        [PLAN_MOVE] = true,
-        [PLAN_FAILOVER_STEP] = true,
-        [PLAN_FORGET] = true,
-        [PLAN_CLAIM] = true,
-        [PLAN_BUMP_EPOCH] = true };
+    /* For PLAN_SET, config_change.c does the test if the directive needs it. */
+    static const bool is_harmless[PLAN_STEP_KINDS] = { [PLAN_AGREE] = true,
+        [PLAN_WAIT_OK] = true,
+        [PLAN_UNPAUSE] = true,
+        [PLAN_KILL_SCRIPT] = true,
+        [PLAN_KILL_FUNCTION] = true,
+        [PLAN_SAVE] = true,
+        [PLAN_SET] = true,
+        [PLAN_LOGIN] = true,
+        [PLAN_SYNC] = true };
     for (size_t i = 0; i < plan->step_count; i++)
-        if (changes[plan->steps[i].kind])
+        if (!is_harmless[plan->steps[i].kind])
             return true;
     return false;
 }
@@ -66,26 +72,16 @@ static bool step_disk_has_successor(
     return replica != MODEL_NOBODY && !step_disk_has_failed(operation, model->nodes[replica]);
 }
 
-/* Whether a step needs the node. One that is only reset and forgotten isn't needed. */
-static bool step_disk_is_needed(const struct plan *plan, const struct model_node *node)
-{
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        if (step->kind != PLAN_RESET && step->kind != PLAN_FORGET && step->node != PLAN_NO_NODE &&
-            node_id_equal(&plan->nodes[step->node].id, &node->id))
-            return true;
-    }
-    return false;
-}
-
 /* Whether the primary of a replica, or the sibling that takes over, has all its keys. */
 static bool step_disk_is_redundant(const struct model *model, int replica, int successor)
 {
+    struct error ignored;
     int primary = model_find_id(model, &model->nodes[replica]->primary);
     if (primary == MODEL_NOBODY)
         return false;
     if (!model_node_is_lost(model->nodes[primary]))
-        return !recovery_risks_sync(model, replica);
+        return guard_permits(
+            model, &(struct guard_request){ .action = GUARD_DISCARD, .node = replica }, &ignored);
     if (successor == MODEL_NOBODY || plan_primary_of(model, successor) != primary)
         return false;
     struct recovery recovery = recovery_find(model, primary, successor);
@@ -95,64 +91,89 @@ static bool step_disk_is_redundant(const struct model *model, int replica, int s
     return recovery.copy == RECOVERY_FULL_COPY;
 }
 
-/* A primary that exits may be restarted with an old file before it is replaced, and its replicas
- * would copy that. So it may exit only when it hands over, or while a last copy takes over in
- * another shard, which can't wait. */
-static bool step_disk_may_exit(const struct operation *operation, int index)
+/* Whether the node may exit while the successor takes over; MODEL_NOBODY: the plan is no failover,
+ * so it can wait. A primary that exits may be restarted with an old file before it is replaced, and
+ * its replicas would copy that. So it may exit only when it hands over, or while a last copy takes
+ * over in another shard. */
+static bool step_disk_may_exit(const struct operation *operation, int index, int successor)
 {
     const struct model *model = operation->options.model;
     const struct model_node *node = model->nodes[index];
-    const struct plan *plan = &operation->plan;
-    int successor = plan->steps[0].kind == PLAN_FAILOVER_STEP
-                        ? step_node_index(operation, plan->steps[0].node)
-                        : MODEL_NOBODY;
-    if (step_disk_is_needed(plan, node))
+    if (successor == MODEL_NOBODY || successor == index)
         return false;
     if (node->figures.keys <= 0 && node->slot_count == 0)
         return true;
     if (node->replica)
         return step_disk_is_redundant(model, index, successor);
-    return successor != MODEL_NOBODY &&
-           (plan_primary_of(model, successor) == index ||
+    return (plan_primary_of(model, successor) == index ||
                recovery_is_last_copy(model, successor)) &&
            (node->figures.keys <= 0 || step_disk_has_successor(operation, node)) &&
-           (plan->mode == PLAN_FAILOVER_TAKEOVER || step_disk_has_votes(operation));
+           (operation->plan.mode == PLAN_FAILOVER_TAKEOVER || step_disk_has_votes(operation));
 }
 
-static void step_disk_refuse(struct operation *operation, const struct model_node *node)
+/* The first node with a full disk that rules out the failover to this successor, or MODEL_NOBODY. */
+static int step_disk_find_obstacle(const struct operation *operation, int successor)
 {
-    char name[ADDRESS_TEXT_MAX];
-    bool has_successor = step_disk_has_votes(operation) && step_disk_has_successor(operation, node);
+    const struct model *model = operation->options.model;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (step_disk_has_failed(operation, model->nodes[i]) &&
+            !step_disk_may_exit(operation, i, successor))
+            return i;
+    return MODEL_NOBODY;
+}
+
+static void step_disk_refuse(struct operation *operation, int index)
+{
+    const struct model *model = operation->options.model;
+    const struct model_node *node = model->nodes[index];
+    char name[ADDRESS_TEXT_MAX], other_way[ADDRESS_TEXT_MAX + 80] = "";
     address_format(name, &node->address);
+    if (node->replica && step_disk_is_redundant(model, index, MODEL_NOBODY))
+        text_print(other_way, sizeof other_way,
+            ". Or stop it with SHUTDOWN NOSAVE, because its primary has all its keys");
+    else if (!node->replica && step_disk_has_votes(operation) &&
+             step_disk_find_obstacle(operation, model_saving_replica(model, node)) == MODEL_NOBODY)
+        text_print(other_way, sizeof other_way,
+            ". Or let its replica take over: slotctl failover %s", name);
     step_write_resume(operation, 0);
     step_end(operation, OPERATION_FAILED,
         "%s can't write its nodes.conf, so any change to the cluster can make it exit and lose the "
-        "keys that it hasn't saved. First free some space on its disk; a megabyte is enough%s%s",
-        name, has_successor ? ". Or let its replica take over: slotctl failover " : "",
-        has_successor ? name : "");
+        "keys that it hasn't saved. First free some space on its disk; a megabyte is enough%s",
+        name, other_way);
 }
 
 static void step_disk_decide(struct operation *operation)
 {
     const struct model *model = operation->options.model;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (step_disk_has_failed(operation, model->nodes[i]) && !step_disk_may_exit(operation, i)) {
-            step_disk_refuse(operation, model->nodes[i]);
-            return;
-        }
+    const struct plan_step *first = operation->plan.steps;
+    bool fails_over = operation->disk.count > 0 && first->kind == PLAN_FAILOVER_STEP;
+    int obstacle = step_disk_find_obstacle(
+        operation, fails_over ? step_node_index(operation, first->node) : MODEL_NOBODY);
+    if (obstacle != MODEL_NOBODY) {
+        step_disk_refuse(operation, obstacle);
+        return;
     }
     for (int i = 0; i < (int)model->node_count; i++)
         if (step_disk_has_failed(operation, model->nodes[i]))
-            step_log(operation, "warning: %s can't write its nodes.conf, and may exit",
-                finding_node_name(model, i).text);
+            step_log(operation, "warning: %s can't write its nodes.conf, and may exit%s",
+                finding_node_name(model, i).text,
+                model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
     step_disk_free(operation);
     step_begin(operation);
 }
 
+/* An ACL may forbid the command. Then only INFO can show a full disk. */
 static void step_disk_on_saved(void *context, struct client_answer *answer)
 {
     struct disk_test *test = context;
+    const struct model *model = test->operation->options.model;
+    int node = model_find_id(model, &test->id);
     test->has_failed = reply_is_failed_save(answer->reply);
+    if (answer->error != NULL && !test->has_failed && node != MODEL_NOBODY) {
+        test->has_failed = model_node_has_disk_error(model->nodes[node]);
+        step_log(test->operation, "warning: CLUSTER SAVECONFIG can't test the disk of %s: %s",
+            finding_node_name(model, node).text, client_reason(answer->error));
+    }
     if (--test->operation->disk.waiting == 0)
         step_later(test->operation, 0, step_disk_decide);
 }

@@ -226,6 +226,13 @@ Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
             1, "%s", slotctl_output);
         cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     }
+    cr_expect_eq(
+        slotctl("-p %d --yes config set cluster-replica-no-failover yes", node_port(full)), 1);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes config set cluster-announce-hostname spare --at %d",
+                     node_port(full), node_port(spare)),
+        1);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     node_expect(spare, "1", "DBSIZE");
 }
 
@@ -242,8 +249,80 @@ Test(console_hosts, no_failover_makes_the_primary_of_another_shard_exit, VARIANT
     int port = node_port(cluster->nodes[1]);
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    node_expect(full, "OK", "ACL SETUSER default -cluster|saveconfig");
+    node_expect(full, "*", "BGSAVE");
+    wait_until(20000, node_info_is(full, "rdb_last_bgsave_status", "err"));
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't test the disk"), "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d", port, node_port(full)), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("reports a disk error"), "%s", slotctl_output);
     node_wait_exit(full, 60000);
     node_expect(cluster_owner_of_slot(cluster, 0), "1", "GET {06S}");
+}
+
+Test(console_hosts, a_replica_with_a_full_disk_may_exit_unless_it_takes_over, VARIANT_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    disk = small_disk_mount(400);
+    cluster = cluster_start(1, 2, "repl-diskless-sync-delay 0\nenable-protected-configs yes\n");
+    struct node *primary = cluster->nodes[0], *full = cluster->nodes[1],
+                *sibling = cluster->nodes[2];
+    int port = node_port(primary);
+    node_expect(primary, "OK", "SET key 1");
+    wait_until(20000, node_in_sync(full, primary) && node_in_sync(sibling, primary));
+    node_expect(full, "OK", "CONFIG SET dir %s", disk);
+    small_disk_fill(disk);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(full)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    node_expect(full, "1", "DBSIZE");
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(full)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("Or stop it with SHUTDOWN NOSAVE"), "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(sibling)), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("and may exit"), "%s", slotctl_output);
+    node_expect(sibling, "1", "GET key");
+    node_wait_exit(full, 60000);
+}
+
+Test(console_hosts, no_rollback_makes_a_source_with_a_full_disk_exit, VARIANT_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    disk = small_disk_mount(400);
+    cluster = cluster_start(1, 0,
+        "cluster-announce-ip 127.0.0.1\n"
+        "cluster-node-timeout 1000\nenable-protected-configs yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SET unsaved 1");
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_kill(target);
+    wait_until(20000, cluster_sees(source, target, "fail"));
+    node_expect(source, "OK", "CONFIG SET dir %s", disk);
+    small_disk_fill(disk);
+    cr_expect_eq(slotctl("-p %d --yes fix slots-open --accept-loss 0", node_port(source)), 1);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    node_expect(source, "1", "GET unsaved");
+}
+
+/* It has the only copy of these keys. */
+Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARIANT_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    disk = small_disk_mount(400);
+    cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\nenable-protected-configs yes\n");
+    struct node *primary = cluster->nodes[0], *full = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", 100);
+    wait_until(20000, node_in_sync(full, primary));
+    node_expect(primary, "*", "EVAL redis.set_repl(redis.REPL_NONE)redis.call('flushall') 0");
+    node_expect(full, "OK", "CONFIG SET dir %s", disk);
+    small_disk_fill(disk);
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    node_kill(full);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
 }

@@ -580,6 +580,8 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     cr_expect(slotctl_printed("has 900 of") && slotctl_printed("seen with 1,500 keys") &&
                   slotctl_printed(scratch_printf("%s --accept-loss", failover)),
         "%s", slotctl_output);
+    cr_expect(slotctl_printed("accepts all of the following") && slotctl_printed("may have more"),
+        "%s", slotctl_output);
 
     struct terminal *terminal = terminal_start(160, 24, "", "%s -p %d", console_path(), port);
     terminal_wait(terminal, SHOW_MS, "was last seen");
