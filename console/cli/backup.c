@@ -307,6 +307,25 @@ static json_t *backup_shard_to_json(const struct backup_shard *shard)
     return json;
 }
 
+/* Such keys remain on the target of a move that was interrupted, and on its replicas. */
+static void backup_warn_of_idle_shards(struct cli *cli)
+{
+    const struct model *model = cli->model;
+    struct format keys;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = guard_primary_of(model, i);
+        bool is_copy = node->replica && primary != MODEL_NOBODY &&
+                       finding_has_figures(model->nodes[primary]) && node->figures.link_up;
+        if (finding_has_figures(node) && node->figures.keys > 0 && !is_copy &&
+            (node->shard < 0 || model->shards[node->shard].slot_count == 0))
+            cli_announce(cli,
+                "warning: %s has %s, but its shard has no slots, so the backup doesn't include "
+                "them. They may be the only copy: see slotctl check",
+                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+    }
+}
+
 static void backup_print_plan(const struct backup *backup)
 {
     json_t *shards = json_array();
@@ -322,6 +341,7 @@ static void backup_print_plan(const struct backup *backup)
         if (model_has_surplus(backup->cli->model, backup->cli->model->nodes[i]))
             cli_print(backup->cli, "  warning: %s, and the backup may lack them\n",
                 recovery_describe_surplus(backup->cli->model, i).text);
+    backup_warn_of_idle_shards(backup->cli);
     for (unsigned i = 0; i < backup->cli->model->log.loss_count; i++)
         cli_announce(backup->cli, "warning: %s. Keep your earlier backups",
             backup->cli->model->log.losses[i].text);

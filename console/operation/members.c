@@ -69,14 +69,16 @@ static bool members_is_forgotten(const struct model *model, const struct model_n
     return any;
 }
 
-/* Returns whether the entry has changed. */
+/* A former target keeps its mark until it has slots or no keys: Redis 7.2 and later forget a node
+ * again if it rejoins within a minute. Returns whether the entry has changed. */
 static bool members_add(json_t *entry, const struct model *model, const struct model_node *node)
 {
     char address[ADDRESS_TEXT_MAX];
     const json_t *before = json_object_get(entry, node->id.text);
     bool importing = (node->has_view && members_is_importing(&node->view)) ||
                      (json_is_true(json_object_get(before, "importing")) &&
-                         (!node->has_view || members_is_forgotten(model, node)));
+                         (!node->has_view || members_is_forgotten(model, node) ||
+                             (!node->replica && node->slot_count == 0 && node->figures.keys != 0)));
     bool removed = json_is_object(before) && json_object_get(before, "address") == NULL;
     if (!node_id_is_set(&node->id) || node->address.port == 0 ||
         (removed && node->slot_count == 0 && !importing) ||

@@ -627,6 +627,50 @@ Test(console_fix, a_reshard_stops_if_its_target_is_forgotten, CASE_TEST)
     cr_expect_eq(node_integer(cluster_owner_of_slot(cluster, 0), "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+/* It would bring the removed node back when it rejoins. */
+Test(console_fix, a_forgotten_target_forgets_a_removed_node_too, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, target);
+    struct node *removed = cluster_add_node(cluster, NULL);
+    const char *id = node_id(removed);
+    int port = node_port(source);
+    cluster_meet_node(cluster, removed);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    slotctl("-p %d status", port);
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->nodes[i] != target)
+            node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
+    cr_expect_eq(slotctl("-p %d remove %s --yes", port, id), 0, "%s", slotctl_output);
+    cr_expect_null(strstr(node_text(target, "CLUSTER NODES"), id));
+}
+
+/* Redis 7.2 and later forget a node a second time if it rejoins within a minute. */
+Test(console_fix, a_former_target_with_keys_is_not_lost_from_sight, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    int port = node_port(source);
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SET {06S} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 5000", node_port(target));
+    slotctl("-p %d status", port);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
+    slotctl("-p %d backup %s", port, scratch_path("backup"));
+    cr_expect(slotctl_printed("the backup doesn't include them"), "%s", slotctl_output);
+    slotctl("-p %d status", port);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(target));
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("forgotten"), "%s", slotctl_output);
+}
+
 Test(console_fix, a_forgotten_target_that_has_taken_its_slot_is_met_again, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
