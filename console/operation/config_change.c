@@ -190,17 +190,13 @@ static void config_change_on_default_user(void *context, struct client_answer *a
     config_change_go_on(change);
 }
 
-/* Whether all nodes record the value of the directive in their nodes.conf. */
-static bool config_change_is_announced(const char *directive)
-{
-    return bytes_start_with(bytes_of(directive), BYTES("cluster-announce-")) ||
-           strcmp(directive, "port") == 0 || strcmp(directive, "tls-port") == 0 ||
-           strcmp(directive, "tls-cluster") == 0 || strcmp(directive, "availability-zone") == 0;
-}
-
+/* Whether a new value on one node can make all nodes save their nodes.conf. */
 static bool config_change_saves_nodes_conf(const char *directive)
 {
-    return config_change_is_announced(directive) || strstr(directive, "-no-failover") != NULL;
+    return bytes_start_with(bytes_of(directive), BYTES("cluster-announce-")) ||
+           strstr(directive, "-no-failover") != NULL || strcmp(directive, "port") == 0 ||
+           strcmp(directive, "tls-port") == 0 || strcmp(directive, "tls-cluster") == 0 ||
+           strcmp(directive, "availability-zone") == 0;
 }
 
 static void config_change_on_saved(void *context, struct client_answer *answer)
@@ -312,7 +308,7 @@ static void config_change_go_on(struct config_change *change)
         const json_t *to = json_object_get(change->to, id);
         const json_t *value = change->phase == REVERTING ? json_object_get(change->from, id) : to;
         if ((to != NULL && value != NULL) ||
-            (change->phase == CHECKING && config_change_is_announced(change->directive))) {
+            (change->phase == CHECKING && config_change_saves_nodes_conf(change->directive))) {
             config_change_send(change, json_string_value(value));
             return;
         }
