@@ -376,7 +376,8 @@ static void findings_find_surplus(
                 "deleted, and it may lack other writes. See its log. If you don't need the keys, "
                 "stop the replica and replace it",
                 recovery_backup_describe_memory(model, i).text);
-        else if (model_surplus_keys(model, model->nodes[i]) > 0)
+        else if (model_surplus_keys(model, model->nodes[i]) > 0 ||
+                 !model_keeps_skipped_writes(model, model->nodes[i]))
             finding_advise(finding,
                 "%s: a full sync deletes these keys. If the primary can't store them, fail over to "
                 "the replica. If you don't need them, stop the replica and replace it",

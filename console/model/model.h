@@ -180,6 +180,9 @@ int64_t model_misplaced_keys(const struct model *model, const struct model_node 
 int64_t model_surplus_keys(const struct model *model, const struct model_node *replica);
 /* Whether it has such keys, or may have writes that its primary has skipped as a replica. */
 bool model_has_surplus(const struct model *model, const struct model_node *replica);
+/* Whether the replica is running and can't be compared with its primary now, but had a surplus at
+ * the last comparison. model_has_surplus includes this. */
+bool model_had_surplus(const struct model *model, const struct model_node *replica);
 /* Whether the replica may have writes that its primary rejected before it took over. If the primary
  * has more keys then, it may have skipped their deletion. model_has_surplus includes this. */
 bool model_keeps_skipped_writes(const struct model *model, const struct model_node *replica);

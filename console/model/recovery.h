@@ -150,8 +150,8 @@ int recovery_find_unreadable(const struct model *model, int replica);
 /* Whether the replica may have writes that its primary never received, or is the last copy, or it or its
  * primary is running but can't say what it has. */
 bool recovery_may_be_ahead(const struct model *model, int replica);
-/* Whether a change that reconnects the replica could delete keys: it may be ahead, or have writes
- * that its primary has skipped. */
+/* Whether a change that reconnects the replica could delete keys: it may be ahead, or have a
+ * surplus (model_has_surplus). */
 bool recovery_risks_sync(const struct model *model, int replica);
 /* Whether the primary has reached maxclients, which may be all that keeps such a replica out. */
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary);

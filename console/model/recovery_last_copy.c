@@ -211,7 +211,7 @@ bool recovery_risks_sync(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     return recovery_may_be_ahead(model, replica) ||
-           (!node->figures.link_up && model_keeps_skipped_writes(model, node));
+           (!node->figures.link_up && model_has_surplus(model, node));
 }
 
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node)

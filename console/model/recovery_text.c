@@ -43,6 +43,10 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
     else if (count > 0)
         text_print(text.text, sizeof text.text, "replica %s has %s more than its primary %s",
             name.text, format_keys(&keys, count), primary.text);
+    else if (!model_keeps_skipped_writes(model, node))
+        text_print(text.text, sizeof text.text,
+            "replica %s had keys that its primary %s lacked when they were last compared",
+            name.text, primary.text);
     else if (missing > 0)
         text_print(text.text, sizeof text.text,
             "replica %s lacks %s of its primary %s, but may have writes that %s rejected when it "

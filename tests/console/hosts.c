@@ -226,13 +226,14 @@ Test(console_hosts, no_operation_makes_valkey_exit_on_a_full_disk, VARIANT_TEST)
             1, "%s", slotctl_output);
         cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
     }
-    cr_expect_eq(
-        slotctl("-p %d --yes config set cluster-replica-no-failover yes", node_port(full)), 1);
-    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes config set cluster-announce-hostname spare --at %d",
-                     node_port(full), node_port(spare)),
-        1);
-    cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    const char *settings[] = { "cluster-replica-no-failover yes",
+        "cluster-announce-hostname spare" };
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(slotctl("-p %d --yes config set %s --at %d", node_port(full), settings[i],
+                         node_port(spare)),
+            1);
+        cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    }
     node_expect(spare, "1", "DBSIZE");
 }
 
@@ -322,6 +323,17 @@ Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARI
     small_disk_fill(disk);
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("can't write its nodes.conf"), "%s", slotctl_output);
+    node_expect(primary, "OK", "ACL SETUSER default -info");
+    slotctl("-p %d check", port);
+    node_expect(primary, "OK", "ACL SETUSER default +info");
+    cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
+    node_expect(full, "OK", "CONFIG SET masterauth wrong");
+    node_expect(full, "1", "CLIENT KILL TYPE master");
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(full)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("when they were last compared"), "%s", slotctl_output);
+    slotctl("-p %d --yes fix replica-not-connected", port);
+    cr_expect_not_null(
+        strstr(node_text(full, "CONFIG GET masterauth"), "wrong"), "%s", slotctl_output);
     node_kill(full);
     slotctl("-p %d check", port);
     cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
