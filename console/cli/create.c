@@ -10,11 +10,6 @@
 
 enum { SETTLE_MS = 3000, LOOK_AGAIN_MS = 100 };
 
-static bool create_never(void *context)
-{
-    return false;
-}
-
 void create_let_settle(
     struct cli *cli, const struct address *addresses, size_t count, unsigned replicas)
 {
@@ -22,7 +17,7 @@ void create_let_settle(
     int64_t end = client_now() + SETTLE_MS;
     while (cli->model->covered == SLOT_COUNT && client_now() < end &&
            plan_create_is_partly_made(cli->model, addresses, count, replicas)) {
-        client_run_until(cli->client, create_never, NULL, LOOK_AGAIN_MS);
+        client_run_for(cli->client, LOOK_AGAIN_MS);
         if (!model_poll_refresh(cli->model, &error))
             return;
     }

@@ -182,17 +182,12 @@ void import_copy_sources(void *context, struct cli_keys *keys)
     }
 }
 
-static bool import_never(void *context)
-{
-    return false;
-}
-
 /* Whether some keys may have been missed, because slots have moved within the source. */
 static bool import_has_moved(struct import *import)
 {
     import->moving |= import_look_at_moves(import);
     if (import->moving) /* gives the move time to finish */
-        client_run_until(import->client, import_never, NULL, PAUSE_MS);
+        client_run_for(import->client, PAUSE_MS);
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;
@@ -316,7 +311,7 @@ static bool import_source_was_restarted(const struct import *import)
 static void import_check_plan(struct import *import)
 {
     struct error error;
-    client_run_until(import->client, import_never, NULL, 1); /* notices closed connections */
+    client_run_for(import->client, 1); /* notices closed connections */
     import_find_databases(import);
     if (import_has_restarted(import))
         import_keep_failure(import, "the source has restarted since the plan was made: make sure "

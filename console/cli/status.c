@@ -333,11 +333,6 @@ static void status_print(struct cli *cli, const struct model *model, const char 
     buffer_free(&out);
 }
 
-static bool status_never(void *context)
-{
-    return false;
-}
-
 /* Waits for another poll if the first ones don't show a replica's load. */
 static struct model *status_find_rates(struct cli *cli)
 {
@@ -347,7 +342,7 @@ static struct model *status_find_rates(struct cli *cli)
         known &= model->nodes[i]->ops >= 0 || model->nodes[i]->client_commands < 0;
     if (known)
         return model;
-    client_run_until(cli->client, status_never, NULL, MODEL_RATE_MS);
+    client_run_for(cli->client, MODEL_RATE_MS);
     return cli_model(cli);
 }
 
@@ -358,7 +353,7 @@ static int status_watch(struct cli *cli, const struct model *model)
     do {
         status_print(cli, model, before);
         cli_print_line(cli, status_to_json(model));
-        client_run_until(cli->client, status_never, NULL, WATCH_MS);
+        client_run_for(cli->client, WATCH_MS);
     } while (fflush(stdout) == 0);
     return CLI_DONE;
 }

@@ -161,6 +161,16 @@ bool client_run_until(
     return done;
 }
 
+static bool client_never(void *context)
+{
+    return false;
+}
+
+void client_run_for(struct client *client, int64_t ms)
+{
+    client_run_until(client, client_never, NULL, ms);
+}
+
 void client_interrupt(struct client *client)
 {
     client->interrupted = true;

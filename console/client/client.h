@@ -83,6 +83,8 @@ int64_t client_wall_clock(void);
  * value means no limit) or client_interrupt is called. Must not be called from inside the loop. */
 bool client_run_until(
     struct client *client, bool (*ready)(void *context), void *context, int64_t limit_ms);
+/* The same without a condition. */
+void client_run_for(struct client *client, int64_t ms);
 /* Makes the running client_run_until return false. May be called from inside the loop. */
 void client_interrupt(struct client *client);
 

@@ -404,11 +404,6 @@ static bool local_fail_start(
         error, "node %u %s%s%s", port, why, text[0] != '\0' ? "; its log ends with: " : "", text);
 }
 
-static bool local_never(void *context)
-{
-    return false;
-}
-
 /* Whether the node answers PING and has loaded its data. */
 static bool local_answers(struct client *client, uint16_t port)
 {
@@ -451,7 +446,7 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
         if (child == 0 && !runs && (seen || client_now() - start > DAEMON_MS))
             return local_fail_start(folder, port, "has exited", error);
         seen |= runs;
-        client_run_until(client, local_never, NULL, POLL_MS);
+        client_run_for(client, POLL_MS);
     }
     return local_fail_start(folder, port, "did not answer in time", error);
 }
@@ -509,7 +504,7 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t l
             return error_set(error, "node %u (process %d) is still running after %g s", port,
                 (int)pid, (double)limit_ms / 1000);
         }
-        client_run_until(client, local_never, NULL, POLL_MS);
+        client_run_for(client, POLL_MS);
     }
     return true;
 }
