@@ -69,8 +69,8 @@ struct backup {
     size_t count, waiting;       /* shards; those that haven't been copied yet */
     size_t queued;               /* those of them whose copy hasn't begun */
     bool is_serial;              /* shards are copied one at a time */
-    json_t *offsets;             /* owned; by node ID, when the attempt began; null for replicas */
-    struct slot_set missing;     /* the slots without an owner */
+    json_t *replicas; /* owned; its keys are the IDs of the replicas when the attempt began */
+    struct slot_set missing; /* the slots without an owner */
     time_t begun;
     int64_t started; /* client_now(): of the copy */
     struct cli_progress progress;
@@ -81,40 +81,9 @@ struct backup {
 
 /* --- what is copied from where --- */
 
-/* Whether the replica has everything that its primary had written when the backup began. */
-static bool backup_has_caught_up(const struct backup *backup, const struct model_node *replica)
-{
-    const json_t *offset = json_object_get(backup->offsets, replica->primary.text);
-    return json_is_integer(offset) && replica->figures.offset >= json_integer_value(offset);
-}
-
-static bool backup_have_all_caught_up(void *context)
-{
-    const struct backup *backup = context;
-    const struct model *model = backup->cli->model;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (node->replica && node->health == MODEL_UP && node->figures.link_up &&
-            !backup_has_caught_up(backup, node))
-            return false;
-    }
-    return true;
-}
-
-static void backup_wait_for_replicas(struct backup *backup)
-{
-    const struct model *model = backup->cli->model;
-    json_decref(backup->offsets);
-    backup->offsets = json_object();
-    for (size_t i = 0; i < model->node_count; i++)
-        json_object_set_new(backup->offsets, model->nodes[i]->id.text,
-            model->nodes[i]->replica ? json_null() : json_integer(model->nodes[i]->figures.offset));
-    client_run_until(backup->cli->client, backup_have_all_caught_up, backup, CATCH_UP_MS);
-}
-
 /* A replica that is connected may still lack keys, or follow an earlier process of its primary.
  * With another implementation of JSON, or none, the same commands may have given it other data. */
-static int backup_choose_source(const struct backup *backup, const struct model *model, int primary)
+static int backup_choose_source(const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     if (recovery.copy != RECOVERY_FULL_COPY)
@@ -123,7 +92,6 @@ static int backup_choose_source(const struct backup *backup, const struct model 
     bool synced = replica->health == MODEL_UP && replica->figures.link_up && !replica->syncs &&
                   strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
                   replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
-                  backup_has_caught_up(backup, replica) &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
                   !replica->figures.has_rejected && !model_node_may_misplace_keys(replica);
     return synced ? recovery.replica : primary;
@@ -137,20 +105,6 @@ static void backup_set_source(struct backup_shard *copy, const struct model *mod
     copy->from_replica = !node_id_equal(&node->id, &copy->primary);
     snprintf(copy->version, sizeof copy->version, "%s", node->figures.version);
     model_node_name(model, source, copy->source_name, sizeof copy->source_name);
-}
-
-/* While clients write, the model may not show that a replica is missing keys. */
-static bool backup_check_source(struct backup_shard *copy)
-{
-    struct cli *cli = copy->backup->cli;
-    if (!copy->from_replica || cli_replicas_count_missing(cli, &copy->source) == 0)
-        return true;
-    int primary = model_find_id(cli->model, &copy->primary);
-    if (primary == MODEL_NOBODY)
-        return error_set(
-            &copy->backup->error, "the primary of shard %s has left the cluster", copy->letter);
-    backup_set_source(copy, cli->model, primary);
-    return true;
 }
 
 static void backup_add_shard(struct backup *backup, const struct model *model, int index)
@@ -169,7 +123,7 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
     memcpy(copy->replid, primary->figures.replid, sizeof copy->replid);
     snprintf(copy->letter, sizeof copy->letter, "%s", shard->letter);
     snprintf(copy->file, sizeof copy->file, "shard-%s.rdb", shard->letter);
-    backup_set_source(copy, model, backup_choose_source(backup, model, shard->primary));
+    backup_set_source(copy, model, backup_choose_source(model, shard->primary));
 }
 
 /* Slots that are moving or disputed, or whose owner doesn't answer. False: the error says which. */
@@ -215,6 +169,32 @@ static bool backup_has_same_primary(const struct backup_shard *shard, const stru
 {
     return backup_primary_is_running(shard, model) &&
            model->nodes[model_find_id(model, &shard->primary)]->slot_count > 0;
+}
+
+static int64_t backup_count_migrations(const struct backup_shard *shard)
+{
+    struct cli *cli = shard->backup->cli;
+    return cli_migrations_count(cli_connection(cli, &shard->primary_address), cli_request_ms(cli));
+}
+
+/* Later moves are detected by backup_shard_is_as_before, so the replica must reach an offset that is
+ * newer than everything that function compares. While clients write, the model may not show that a
+ * replica is missing keys. deadline: a client_now(). */
+static bool backup_check_source(struct backup_shard *copy, int64_t deadline)
+{
+    struct cli *cli = copy->backup->cli;
+    copy->migrations = backup_count_migrations(copy);
+    if (!copy->from_replica ||
+        (cli_replicas_await(cli, &copy->primary_address, &copy->source_address, deadline) &&
+            cli_replicas_count_missing(cli, &copy->source) == 0))
+        return true;
+    if (cli_model(cli) == NULL || !backup_has_same_primary(copy, cli->model))
+        return error_set(&copy->backup->error,
+            "the primary of shard %s has just failed, restarted or been replaced: see slotctl "
+            "check",
+            copy->letter);
+    backup_set_source(copy, cli->model, model_find_id(cli->model, &copy->primary));
+    return true;
 }
 
 /* Whether the file was made before its primary failed, restarted or was replaced. Another attempt
@@ -276,8 +256,13 @@ static bool backup_choose(struct backup *backup)
     for (size_t i = 0; i < model->shard_count; i++)
         if (model->shards[i].slot_count > 0 && model->shards[i].primary != MODEL_NOBODY)
             backup_add_shard(backup, model, (int)i);
+    json_object_clear(backup->replicas);
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->replica)
+            json_object_set_new(backup->replicas, model->nodes[i]->id.text, json_true());
+    int64_t deadline = client_now() + CATCH_UP_MS;
     for (size_t i = 0; i < backup->count; i++) {
-        if (!backup_check_source(&backup->shards[i]))
+        if (!backup_check_source(&backup->shards[i], deadline))
             return false;
         int source = model_find_id(model, &backup->shards[i].source);
         if (source != MODEL_NOBODY && !guard_check_snapshot(model, source, &backup->error))
@@ -408,18 +393,10 @@ static bool backup_is_copied(void *context)
     return backup->waiting == backup->queued || backup->error.text[0] != '\0';
 }
 
-static int64_t backup_count_migrations(const struct backup_shard *shard)
-{
-    struct cli *cli = shard->backup->cli;
-    return cli_migrations_count(cli_connection(cli, &shard->primary_address), cli_request_ms(cli));
-}
-
 static bool backup_copy(struct backup *backup)
 {
     struct cli *cli = backup->cli;
     int64_t silence = cli_request_ms(cli) > 0 ? cli_request_ms(cli) : SILENCE_MS;
-    for (size_t i = 0; i < backup->count; i++)
-        backup->shards[i].migrations = backup_count_migrations(&backup->shards[i]);
     backup->waiting = backup->queued = backup->count;
     for (size_t i = 0; i < backup->count; i++) {
         struct backup_shard *shard = &backup->shards[i];
@@ -520,7 +497,7 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     if (backup_has_same_primary(shard, model))
         return is_primary && model->nodes[owner]->config_epoch == shard->epoch;
     bool was_promoted =
-        json_is_null(json_object_get(shard->backup->offsets, model->nodes[owner]->id.text)) &&
+        json_object_get(shard->backup->replicas, model->nodes[owner]->id.text) != NULL &&
         strcmp(model->nodes[owner]->figures.replid2, shard->replid) == 0;
     return backup_predates_primary_change(shard, model) && (is_primary || was_promoted);
 }
@@ -654,7 +631,6 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
         cli_print(backup->cli, "%s; retrying:\n", backup->error.text);
         backup_end_attempt(backup);
         backup->error.text[0] = '\0';
-        backup_wait_for_replicas(backup); /* they need the keys that have moved meanwhile */
         if (!backup_folder_check(path, &backup->error) || !backup_choose(backup))
             return false;
         backup_print_plan(backup);
@@ -703,7 +679,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
     if (cli_model_with_forgotten(cli) == NULL)
         return CLI_NO_CONNECTION;
     int code = CLI_DONE;
-    backup_wait_for_replicas(&backup);
+    backup.replicas = json_object();
     if (backup_choose(&backup)) {
         backup_print_plan(&backup);
         code = cli->options.dry_run ? CLI_DONE : backup_do(&backup, path);
@@ -711,7 +687,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
         code = cli_fail(cli, CLI_PROBLEM, "%s", backup.error.text);
     }
     free(backup.shards);
-    json_decref(backup.offsets);
+    json_decref(backup.replicas);
     return code;
 }
 

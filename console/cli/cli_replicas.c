@@ -4,6 +4,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/build.h"
 #include "console/model/format.h"
 #include "console/model/key_comparison.h"
 #include "console/model/model.h"
@@ -35,6 +36,37 @@ int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replic
         freeReplyObject(reply);
     }
     return comparison.missing;
+}
+
+static bool cli_replicas_ask_position(
+    struct cli *cli, const struct address *address, struct model_figures *figures)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("replication") }, info;
+    struct error error;
+    redisReply *reply =
+        client_node_ask(cli_connection(cli, address), argv, 2, cli_request_ms(cli), &error);
+    bool has_answered = reply != NULL && !reply_is_error(reply) && reply_text(reply, &info);
+    if (has_answered)
+        model_build_figures(figures, info);
+    freeReplyObject(reply);
+    return has_answered;
+}
+
+bool cli_replicas_await(
+    struct cli *cli, const struct address *primary, const struct address *replica, int64_t deadline)
+{
+    enum { POLL_MS = 10 };
+    struct model_figures goal = { 0 }, own = { 0 };
+    if (!cli_replicas_ask_position(cli, primary, &goal))
+        return false;
+    while (cli_replicas_ask_position(cli, replica, &own) && strcmp(own.replid, goal.replid) == 0) {
+        if (own.offset >= goal.offset)
+            return true;
+        if (client_now() >= deadline)
+            break;
+        client_run_for(cli->client, POLL_MS);
+    }
+    return false;
 }
 
 static bool cli_replicas_may_skip(const struct cli *cli, const struct model_node *node)

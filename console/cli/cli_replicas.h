@@ -8,6 +8,10 @@
 /* How many keys the replica is missing at least (model/key_comparison.h); 0 also if a node doesn't
  * answer. It runs the event loop, so indexes in the model may change. */
 int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replica);
+/* Waits until the replica has applied everything that its primary has written by now. False: it
+ * hasn't by the deadline, a client_now(), or a node doesn't answer. It runs the event loop, too. */
+bool cli_replicas_await(struct cli *cli, const struct address *primary,
+    const struct address *replica, int64_t deadline);
 /* Before keys are written: warns of replicas that may read less than their primary does. */
 void cli_replicas_announce(struct cli *cli);
 /* Afterwards: false if such a replica is missing keys. */

@@ -129,7 +129,6 @@ Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
     cr_expect_not(file_exists(scratch_path("bad/backup.json")));
 }
 
-/* It is connected, has all keys, and is only a few bytes behind. */
 Test(console_backup, a_forgotten_primary_is_saved_too)
 {
     struct cluster *cluster = cluster_start(3, 0, at_once);
@@ -149,6 +148,7 @@ Test(console_backup, a_forgotten_primary_is_saved_too)
     cr_expect(slotctl_printed("is incomplete: it lacks"), "%s", slotctl_output);
 }
 
+/* It is connected, has all keys, and is only a few bytes behind. */
 Test(console_backup, a_stalled_replica_is_no_source)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", at_once);
@@ -165,6 +165,36 @@ Test(console_backup, a_stalled_replica_is_no_source)
         "%s", slotctl_output);
     json_decref(backup);
     node_expect(replica, "OK", "CLIENT UNPAUSE");
+}
+
+/* The first replica makes backup wait. Meanwhile, a slot moves to the shard of the second one. */
+Test(console_backup, a_replica_that_lacks_moved_keys_is_no_source, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", at_once);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *first = cluster_replica_of(cluster, source),
+                *second = cluster_replica_of(cluster, target);
+    const char *output = scratch_path("backup.out");
+    int status;
+    cluster_fill(cluster, "key:", 100);
+    wait_until(20000, node_in_sync(first, source) && node_in_sync(second, target));
+    node_expect(first, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(source, "OK", "SET {06S} value");
+    int64_t connections = node_info_number(second, "total_connections_received");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d backup %s", node_port(source), scratch_path("b")));
+    wait_until(20000, node_info_number(second, "total_connections_received") > connections);
+    wait_at_most(100, slotctl_has_ended(pid)); /* for the end of its first poll */
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {06S} 0 5000", node_port(target));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(
+        strstr(text, "saved 101 keys") != NULL || status != 0, "%s", text); /* it may refuse */
 }
 
 /* Slots that move while the copy waits for the start of a snapshot. */
