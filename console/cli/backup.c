@@ -2,7 +2,8 @@
  *
  * All shards are copied at the same time, each from a replica that is in sync if it has one. Then
  * the files are read back, which finds damage and counts the keys. If slots have moved in the
- * meantime, their keys may be in two files or in none, and the backup starts over.
+ * meantime, their keys may be in two files or in none, and the backup starts over. It also does if
+ * the replication offset of a snapshot shows that it lacks writes from before the backup.
  *
  * Without repl-diskless-sync, Redis and Valkey save an RDB file and then send whichever file has
  * that name, which may by then be that of another node in the same directory. In that case the
@@ -48,8 +49,9 @@ struct backup_shard {
     uint64_t epoch; /* of the primary, as are the two IDs */
     char run_id[NODE_ID_LEN + 1], replid[NODE_ID_LEN + 1];
     struct slot_set slots;
-    int64_t expected;   /* key count reported by the primary */
-    int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
+    int64_t expected;          /* key count reported by the primary */
+    int64_t migrations;        /* of the primary before the copy, see cli_migrations_count */
+    struct cli_position least; /* of the primary after that */
 
     struct full_sync *sync;
     int fd;
@@ -177,23 +179,25 @@ static int64_t backup_count_migrations(const struct backup_shard *shard)
     return cli_migrations_count(cli_connection(cli, &shard->primary_address), cli_request_ms(cli));
 }
 
-/* Later moves are detected by backup_shard_is_as_before, so the replica must reach an offset that is
+/* Later moves are detected by backup_shard_is_as_before, so the snapshot must reach an offset that is
  * newer than everything that function compares. While clients write, the model may not show that a
  * replica is missing keys. deadline: a client_now(). */
 static bool backup_check_source(struct backup_shard *copy, int64_t deadline)
 {
     struct cli *cli = copy->backup->cli;
     copy->migrations = backup_count_migrations(copy);
+    if (!cli_replicas_ask_position(cli, &copy->primary_address, &copy->least))
+        return error_set(&copy->backup->error,
+            "the primary of shard %s doesn't answer INFO: see slotctl check", copy->letter);
     if (!copy->from_replica ||
-        (cli_replicas_await(cli, &copy->primary_address, &copy->source_address, deadline) &&
+        (cli_replicas_await(cli, &copy->source_address, &copy->least, deadline) &&
             cli_replicas_count_missing(cli, &copy->source) == 0))
         return true;
-    if (cli_model(cli) == NULL || !backup_has_same_primary(copy, cli->model))
-        return error_set(&copy->backup->error,
-            "the primary of shard %s has just failed, restarted or been replaced: see slotctl "
-            "check",
-            copy->letter);
-    backup_set_source(copy, cli->model, model_find_id(cli->model, &copy->primary));
+    int primary = model_find_id(cli->model, &copy->primary);
+    if (primary == MODEL_NOBODY)
+        return error_set(
+            &copy->backup->error, "the primary of shard %s has left the cluster", copy->letter);
+    backup_set_source(copy, cli->model, primary);
     return true;
 }
 
@@ -478,7 +482,30 @@ static bool backup_has_own_files(struct backup *backup)
     return true;
 }
 
-/* --- slots that have moved --- */
+/* --- changes during the copy --- */
+
+/* Whether the snapshot has all writes that the primary had when its source was chosen. A replica may
+ * have been reset or reassigned since, and a primary restarted. Redis and Valkey also send a snapshot
+ * that they had begun for an earlier request. A primary changes its replication ID when it gets its
+ * first replica. */
+static bool backup_snapshot_is_current(const struct backup_shard *shard, const struct model *model)
+{
+    char id[NODE_ID_LEN + 1];
+    long long offset;
+    unsigned first = 0, last;
+    slot_set_next_range(&shard->slots, &first, &last);
+    const struct model_node *owner = model->nodes[model->slots[first].owner];
+    if (sscanf(shard->moment, "%40s %lld", id, &offset) != 2)
+        return false;
+    bool is_of_owner = strcmp(owner->figures.replid, id) == 0;
+    bool is_primary = node_id_equal(&owner->id, &shard->primary);
+    if (is_of_owner && is_primary && strcmp(owner->run_id, shard->run_id) != 0)
+        return false;
+    if (strcmp(id, shard->least.replid) == 0 ||
+        (is_of_owner && strcmp(owner->figures.replid2, shard->least.replid) == 0))
+        return offset >= shard->least.offset;
+    return is_primary && !shard->from_replica;
+}
 
 /* A slot that was moved away and back leaves a higher epoch. A move that was rolled back shows only
  * in the statistics. A replica that has taken over continues the primary's replication history. */
@@ -502,7 +529,7 @@ static bool backup_shard_is_as_before(const struct backup_shard *shard, const st
     return backup_predates_primary_change(shard, model) && (is_primary || was_promoted);
 }
 
-static bool backup_slots_are_as_before(struct backup *backup)
+static bool backup_is_consistent(struct backup *backup)
 {
     const struct model *model = cli_model(backup->cli);
     if (model == NULL)
@@ -512,9 +539,17 @@ static bool backup_slots_are_as_before(struct backup *backup)
     bool same = model->open == 0;
     for (size_t i = 0; i < backup->count; i++)
         same = same && backup_shard_is_as_before(&backup->shards[i], model);
-    return same || error_set(&backup->error,
-                       "the backup was aborted because keys could be missing: slots were moved "
-                       "while it ran, or a primary was replaced or restarted");
+    if (!same)
+        return error_set(&backup->error,
+            "the backup was aborted because keys could be missing: slots were moved while it ran, "
+            "or a primary was replaced or restarted");
+    for (size_t i = 0; i < backup->count; i++)
+        if (!backup_snapshot_is_current(&backup->shards[i], model))
+            return error_set(&backup->error,
+                "the backup was aborted because keys could be missing: %s has sent an outdated "
+                "snapshot, or has left its shard",
+                backup->shards[i].source_name);
+    return true;
 }
 
 /* --- the whole backup --- */
@@ -616,7 +651,7 @@ static bool backup_begin_attempt(struct backup *backup, const char *path)
 static bool backup_try(struct backup *backup, const char *path, int attempts)
 {
     while (backup_begin_attempt(backup, path) && backup_write(backup)) {
-        if (backup_has_own_files(backup) && backup_slots_are_as_before(backup)) {
+        if (backup_has_own_files(backup) && backup_is_consistent(backup)) {
             json_t *description = backup_to_json(backup);
             bool ok = backup_folder_finish(&backup->folder, description, &backup->error);
             json_object_update(backup->cli->document, description);
@@ -709,11 +744,12 @@ const struct cli_command backup_command = {
         "unless they have another implementation of JSON than their primary, or none. Each "
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
-        "If slots move during the backup, slotctl starts over, up to three times. If some slots "
-        "have no owner, the others are saved, and the exit code is 1. An existing backup is never "
-        "overwritten. A directory without backup.json holds an incomplete backup; run the same "
-        "command again to replace it. Its complete files are then kept in a subdirectory. Use "
-        "slotctl restore DIR to load the keys into a cluster of any size.",
+        "If slots move during the backup, or a snapshot turns out to be outdated, slotctl starts "
+        "over, up to three times. If some slots have no owner, the others are saved, and the exit "
+        "code is 1. An existing backup is never overwritten. A directory without backup.json holds "
+        "an incomplete backup; run the same command again to replace it. Its complete files are "
+        "then kept in a subdirectory. Use slotctl restore DIR to load the keys into a cluster of "
+        "any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },
     .words_min = 1,

@@ -38,29 +38,30 @@ int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replic
     return comparison.missing;
 }
 
-static bool cli_replicas_ask_position(
-    struct cli *cli, const struct address *address, struct model_figures *figures)
+bool cli_replicas_ask_position(
+    struct cli *cli, const struct address *node, struct cli_position *position)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("replication") }, info;
+    struct model_figures figures = { 0 };
     struct error error;
     redisReply *reply =
-        client_node_ask(cli_connection(cli, address), argv, 2, cli_request_ms(cli), &error);
+        client_node_ask(cli_connection(cli, node), argv, 2, cli_request_ms(cli), &error);
     bool has_answered = reply != NULL && !reply_is_error(reply) && reply_text(reply, &info);
     if (has_answered)
-        model_build_figures(figures, info);
+        model_build_figures(&figures, info);
     freeReplyObject(reply);
+    memcpy(position->replid, figures.replid, sizeof position->replid);
+    position->offset = figures.offset;
     return has_answered;
 }
 
-bool cli_replicas_await(
-    struct cli *cli, const struct address *primary, const struct address *replica, int64_t deadline)
+bool cli_replicas_await(struct cli *cli, const struct address *replica,
+    const struct cli_position *goal, int64_t deadline)
 {
     enum { POLL_MS = 10 };
-    struct model_figures goal = { 0 }, own = { 0 };
-    if (!cli_replicas_ask_position(cli, primary, &goal))
-        return false;
-    while (cli_replicas_ask_position(cli, replica, &own) && strcmp(own.replid, goal.replid) == 0) {
-        if (own.offset >= goal.offset)
+    struct cli_position own;
+    while (cli_replicas_ask_position(cli, replica, &own) && strcmp(own.replid, goal->replid) == 0) {
+        if (own.offset >= goal->offset)
             return true;
         if (client_now() >= deadline)
             break;

@@ -8,10 +8,20 @@
 /* How many keys the replica is missing at least (model/key_comparison.h); 0 also if a node doesn't
  * answer. It runs the event loop, so indexes in the model may change. */
 int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replica);
-/* Waits until the replica has applied everything that its primary has written by now. False: it
- * hasn't by the deadline, a client_now(), or a node doesn't answer. It runs the event loop, too. */
-bool cli_replicas_await(struct cli *cli, const struct address *primary,
-    const struct address *replica, int64_t deadline);
+
+/* How far a node has come in a replication history. */
+struct cli_position {
+    char replid[NODE_ID_LEN + 1];
+    int64_t offset;
+};
+
+/* False: the node doesn't answer. These two run the event loop, too. */
+bool cli_replicas_ask_position(
+    struct cli *cli, const struct address *node, struct cli_position *position);
+/* False: the replica hasn't reached the position by the deadline, a client_now(). */
+bool cli_replicas_await(struct cli *cli, const struct address *replica,
+    const struct cli_position *goal, int64_t deadline);
+
 /* Before keys are written: warns of replicas that may read less than their primary does. */
 void cli_replicas_announce(struct cli *cli);
 /* Afterwards: false if such a replica is missing keys. */

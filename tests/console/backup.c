@@ -197,6 +197,43 @@ Test(console_backup, a_replica_that_lacks_moved_keys_is_no_source, CASE_TEST)
         strstr(text, "saved 101 keys") != NULL || status != 0, "%s", text); /* it may refuse */
 }
 
+/* The second replica makes backup wait. Meanwhile, the first one is emptied. */
+Test(console_backup, a_replica_that_is_reset_meanwhile_is_no_source, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", at_once);
+    struct node *first = cluster_replica_of(cluster, cluster->nodes[0]),
+                *second = cluster_replica_of(cluster, cluster->nodes[1]);
+    const char *output = scratch_path("backup.out");
+    cluster_fill(cluster, "key:", 100);
+    wait_until(
+        20000, node_in_sync(first, cluster->nodes[0]) && node_in_sync(second, cluster->nodes[1]));
+    node_expect(second, "OK", "CLIENT PAUSE 600000 WRITE");
+    cluster_fill(cluster, "key:", 100);
+    int64_t connections = node_info_number(second, "total_connections_received");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d backup %s", cluster_first_port(cluster), scratch_path("b")));
+    wait_until(20000, node_info_number(second, "total_connections_received") > connections + 1);
+    node_expect(first, "OK", "CLUSTER RESET");
+    waitpid(pid, NULL, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect_not_null(strstr(text, "saved 100 keys"), "%s", text);
+}
+
+Test(console_backup, a_snapshot_that_redis_had_begun_earlier_is_not_used, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct node *node = node_start_owner("repl-diskless-sync no\nrdb-key-save-delay 2000000\n");
+    node_expect(node, "OK", "SET first 1");
+    pid_t pid = slotctl_start(scratch_path("early.out"),
+        scratch_printf("-p %d backup %s", node_port(node), scratch_path("early")));
+    wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "1"));
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    node_expect(node, "OK", "SET second 2");
+    slotctl("-p %d backup %s", node_port(node), scratch_path("late"));
+    cr_expect(slotctl_printed("saved 2 keys"), "%s", slotctl_output);
+    waitpid(pid, NULL, 0);
+}
+
 /* Slots that move while the copy waits for the start of a snapshot. */
 Test(console_backup, begins_anew_when_slots_move)
 {
