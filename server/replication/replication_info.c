@@ -63,8 +63,10 @@ static void replication_info_add_sync(struct buffer *out, const struct primary_l
 
 static void replication_info_add_link(struct buffer *out, const struct primary_target *target)
 {
+    bool is_leaving = role_follow_is_pending(); /* read first: when it ends, the link is down */
     struct primary_link_status link = primary_link_status();
-    bool up = link.state == REPLICATION_CONNECTED, syncs = link.state == REPLICATION_SYNC;
+    bool up = link.state == REPLICATION_CONNECTED && !is_leaving,
+         syncs = link.state == REPLICATION_SYNC;
     long long offset = (long long)replication_status().offset;
     buffer_printf(out, "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\n",
         target->host, target->port, up ? "up" : "down");

@@ -35,6 +35,8 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target target; /* written under both, read under either */
 static _Atomic uint64_t generation;  /* the target's; written under mutex */
 
+static atomic_bool follow_is_pending; /* written by the bus thread */
+
 void role_open(struct journal *the_journal)
 {
     journal = the_journal;
@@ -198,7 +200,14 @@ bool role_try_follow(const struct node_id *node, const char *host, int port, enu
     struct primary_target next =
         role_new_target(host[0] ? host : PRIMARY_HOST_UNKNOWN, port, false, data);
     next.node = *node;
-    return role_request(&next, false);
+    bool done = role_request(&next, false);
+    atomic_store(&follow_is_pending, !done);
+    return done;
+}
+
+bool role_follow_is_pending(void)
+{
+    return atomic_load(&follow_is_pending);
 }
 
 /* A promotion drops what has been received but not applied, and this may be the only copy of

@@ -667,6 +667,26 @@ Test(long_scripts, a_replica_applies_what_it_has_before_it_is_promoted)
     check_takeover(true);
 }
 
+/* Tools take an established link after CLUSTER REPLICATE for a completed synchronization. */
+Test(long_scripts, a_replica_does_not_report_the_link_to_its_previous_primary)
+{
+    struct cluster *cluster = cluster_start(2, 1, "io-threads 2\nrepl-diskless-sync-delay 0\n");
+    struct node *old = cluster->nodes[0], *next = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, old);
+    wait_until(20000, node_in_sync(replica, old));
+    node_expect(next, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    struct client *reader = open_client(replica);
+    client_expect(reader, "OK", "READONLY");
+    send(reader, "EVAL %s 1 %s",
+        "redis.call('publish', 'c', 'm') redis.log(redis.LOG_WARNING, 'it reads') while true do "
+        "end",
+        cluster_find_key(cluster, old));
+    wait_until(10000, node_log_has(replica, "it reads"));
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(next));
+    cr_expect(node_info_is(replica, "master_link_status", "down"));
+    client_close(reader);
+}
+
 /* The bus has a thread of its own, so the other nodes would not notice that a worker compares
  * strings for a minute. */
 Test(long_scripts, a_node_that_serves_nobody_is_replaced, VARIANT_TEST)
