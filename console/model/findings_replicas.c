@@ -355,7 +355,8 @@ static void findings_find_surplus(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (!model_has_surplus(model, model->nodes[i]) || replica_json_is_only_copy(model, i))
+        if (!model_has_surplus(model, model->nodes[i]) || replica_json_is_only_copy(model, i) ||
+            (model_had_surplus(model, model->nodes[i]) && recovery_is_last_copy(model, i)))
             continue;
         struct finding *finding =
             finding_add(findings, row, model, i, "%s", recovery_describe_surplus(model, i).text);
@@ -376,8 +377,13 @@ static void findings_find_surplus(
                 "deleted, and it may lack other writes. See its log. If you don't need the keys, "
                 "stop the replica and replace it",
                 recovery_backup_describe_memory(model, i).text);
-        else if (model_surplus_keys(model, model->nodes[i]) > 0 ||
+        else if (model_surplus_keys(model, model->nodes[i]) == 0 &&
                  !model_keeps_skipped_writes(model, model->nodes[i]))
+            finding_advise(finding,
+                "%s: a full sync deletes these keys. Then repair whatever else slotctl check "
+                "reports for this shard",
+                recovery_backup_describe_memory(model, i).text);
+        else if (model_surplus_keys(model, model->nodes[i]) > 0)
             finding_advise(finding,
                 "%s: a full sync deletes these keys. If the primary can't store them, fail over to "
                 "the replica. If you don't need them, stop the replica and replace it",

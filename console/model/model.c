@@ -260,15 +260,16 @@ bool model_had_surplus(const struct model *model, const struct model_node *repli
     const struct model_node *primary = model_primary_to_compare(model, replica);
     return replica->last_seen.had_surplus && replica->contact == MODEL_ANSWERED &&
            replica->replica && replica->figures.keys != 0 && !replica->awaits_full_sync &&
-           model_find_id(model, &replica->primary) != MODEL_NOBODY &&
            (primary == NULL || primary->figures.keys < 0 ||
                strcmp(primary->figures.replid, replica->figures.replid) != 0);
 }
 
 bool model_has_surplus(const struct model *model, const struct model_node *replica)
 {
+    int primary = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
     return model_surplus_keys(model, replica) > 0 || model_keeps_skipped_writes(model, replica) ||
-           model_had_surplus(model, replica);
+           (primary != MODEL_NOBODY && !model_node_is_lost(model->nodes[primary]) &&
+               model_had_surplus(model, replica));
 }
 
 /* Of a primary. One that was last seen as a replica may have been in another shard then. */

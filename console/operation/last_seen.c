@@ -75,7 +75,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
     enum model_saving saving = model_node_saving(node);
-    bool has_surplus = model_has_surplus(model, node);
+    bool has_surplus = model_has_surplus(model, node) || model_had_surplus(model, node);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
         seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
         lost_keys_has_same_slots(seen, owner) &&

@@ -334,7 +334,13 @@ Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARI
     slotctl("-p %d --yes fix replica-not-connected", port);
     cr_expect_not_null(
         strstr(node_text(full, "CONFIG GET masterauth"), "wrong"), "%s", slotctl_output);
+    node_pause(primary); /* now the replica has the only copy of all keys */
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(full)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("Recover the primary first"), "%s", slotctl_output);
     node_kill(full);
+    node_resume(primary);
     slotctl("-p %d check", port);
-    cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("lacks some of the writes") || slotctl_printed("lacks most of the keys"),
+        "%s", slotctl_output);
 }
