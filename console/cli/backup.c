@@ -186,11 +186,9 @@ static bool backup_check_source(struct backup_shard *copy, int64_t deadline)
 {
     struct cli *cli = copy->backup->cli;
     copy->migrations = backup_count_migrations(copy);
-    if (!cli_replicas_ask_position(cli, &copy->primary_address, &copy->least))
-        return error_set(&copy->backup->error,
-            "the primary of shard %s doesn't answer INFO: see slotctl check", copy->letter);
+    bool is_known = cli_replicas_ask_position(cli, &copy->primary_address, &copy->least);
     if (!copy->from_replica ||
-        (cli_replicas_await(cli, &copy->source_address, &copy->least, deadline) &&
+        (is_known && cli_replicas_await(cli, &copy->source_address, &copy->least, deadline) &&
             cli_replicas_count_missing(cli, &copy->source) == 0))
         return true;
     int primary = model_find_id(cli->model, &copy->primary);
@@ -610,6 +608,26 @@ static void backup_print_result(const struct backup *backup)
             format_count(&keys, strays));
 }
 
+/* A new primary can't show whether slots had left the shard for a while, or whether its predecessor
+ * had restarted before the snapshot. Returns whether such a file has fewer keys than expected. */
+static bool backup_warn_of_changed_primaries(const struct backup *backup)
+{
+    bool is_short = false;
+    for (size_t i = 0; i < backup->count; i++) {
+        const struct backup_shard *shard = &backup->shards[i];
+        struct format keys, expected;
+        if (backup_has_same_primary(shard, backup->cli->model))
+            continue;
+        cli_announce(backup->cli,
+            "warning: the primary of shard %s has failed, restarted or been replaced during the "
+            "backup, so slotctl can't verify that %s is complete. It has %s; the primary had %s",
+            shard->letter, shard->file, format_keys(&keys, shard->keys),
+            format_count(&expected, shard->expected));
+        is_short |= shard->keys < shard->expected;
+    }
+    return is_short;
+}
+
 static bool backup_write(struct backup *backup)
 {
     bool ok = backup_copy(backup);
@@ -683,6 +701,7 @@ static int backup_do(struct backup *backup, const char *path)
     bool ok = backup_try(backup, path, ATTEMPTS);
     if (ok)
         backup_print_result(backup);
+    bool is_short = ok && backup_warn_of_changed_primaries(backup);
     cli_interrupt_release(&backup->interrupt);
     char kept[PATH_MAX + 300] = "";
     if (backup->has_set_aside)
@@ -696,6 +715,11 @@ static int backup_do(struct backup *backup, const char *path)
             "the backup in %s is incomplete: it lacks %s. No node owns them, but one that is down "
             "or was forgotten may have their keys; see slotctl check%s",
             path, format_slots(&backup->missing).text, kept);
+    if (is_short)
+        return cli_fail(backup->cli, CLI_PROBLEM,
+            "the backup in %s may be incomplete. Keep your earlier backups, run slotctl check, and "
+            "make another one%s",
+            path, kept);
     if (ok && backup->has_set_aside)
         return cli_fail(backup->cli, CLI_PROBLEM,
             "the backup in %s is complete, but an earlier attempt had failed%s", path, kept);

@@ -15,7 +15,7 @@ struct cli_position {
     int64_t offset;
 };
 
-/* False: the node doesn't answer. These two run the event loop, too. */
+/* False: the node doesn't answer, and the position is empty. These two run the event loop, too. */
 bool cli_replicas_ask_position(
     struct cli *cli, const struct address *node, struct cli_position *position);
 /* False: the replica hasn't reached the position by the deadline, a client_now(). */

@@ -285,6 +285,7 @@ Test(console_backup, a_primary_may_fail_after_it_has_been_copied, CASE_TEST)
     waitpid(pid, &status, 0);
     const char *output = file_read(scratch_path("backup.out"), NULL);
     cr_expect(status == 0 && strstr(output, "saved 1,000 keys") != NULL, "%s", output);
+    cr_expect_not_null(strstr(output, "can't verify that shard-A.rdb is complete"), "%s", output);
 }
 
 Test(console_backup, a_failed_backup_keeps_the_file_of_a_failed_primary, CASE_TEST)
