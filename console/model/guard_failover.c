@@ -76,6 +76,12 @@ bool guard_check_hand_over(const struct model *model, int replica, int primary, 
     if (model->nodes[primary]->slot_count == 0)
         return error_set(error, "%s has no slots, so no replica can be elected in its place",
             finding_node_name(model, primary).text);
+    if (model->nodes[primary]->contact == MODEL_SCRIPT_RUNS)
+        return error_set(error,
+            "%s is running a script, and would hand over without the script's writes. Wait until "
+            "it "
+            "ends, or see slotctl check",
+            finding_node_name(model, primary).text);
     if (holder != MODEL_NOBODY)
         return error_set(error,
             "%s, and they aren't connected: slotctl check shows how to keep the keys",

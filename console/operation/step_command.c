@@ -1,7 +1,9 @@
 /* Steps that are one command to one node, and change neither its slots nor its keys. A node that
  * saves its data is polled until the save ends. */
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 
@@ -90,6 +92,25 @@ void step_command_save(struct operation *operation)
 
 /* --- all commands --- */
 
+/* The node's own error suggests SHUTDOWN NOSAVE, without saying what that can lose. */
+static void step_command_fail_unkillable(struct operation *operation, int node)
+{
+    const struct model_node *known = step_node_in_model(operation, node);
+    const struct model *model = operation->options.model;
+    int replica = known != NULL ? model_best_replica(model, known) : MODEL_NOBODY;
+    char first[300] = "";
+    if (replica != MODEL_NOBODY)
+        text_print(first, sizeof first,
+            ", and its replicas may copy that. So first let a replica take over, without the "
+            "script's writes: slotctl failover %s --force",
+            finding_node_name(model, replica).text);
+    step_end(operation, OPERATION_FAILED,
+        "the script on %s has written data, so it can't be killed. Wait until it ends. If it never "
+        "does, only SHUTDOWN NOSAVE stops it, but the node then loses all data that it hasn't "
+        "saved%s",
+        step_node_name(operation, node), first);
+}
+
 static void step_command_on_answer(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -101,6 +122,8 @@ static void step_command_on_answer(
         step_command_look_at_save(operation);
     } else if (error == NULL || reply_error_is(reply, step_commands[kind].needless)) {
         step_done(operation);
+    } else if (reply_error_is(reply, "UNKILLABLE")) {
+        step_command_fail_unkillable(operation, node);
     } else {
         step_command_fail(operation, node, error);
     }

@@ -4,7 +4,10 @@
  * may not know those that have just arrived. So both nodes are asked first. If the replica has
  * missed the message in which its primary claimed a slot, and the last owner is gone, it may ignore
  * the next ones, too: a claim needs a newer config epoch than that of the last owner. Then the
- * primary gets a new epoch. */
+ * primary gets a new epoch.
+ *
+ * While Redis and Valkey answer BUSY, they still hand over, with an offset that doesn't include the
+ * writes of the running script. So the primary is asked right before each order, and afterwards. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/changes.h"
@@ -44,6 +47,55 @@ void step_failover_fail(struct operation *operation, const char *why)
         step_node_name(operation, step->node), step_node_name(operation, step->peer), why);
 }
 
+/* Returns whether the error is BUSY, and the operation has ended. */
+static bool step_failover_stop_for_script(struct operation *operation, const char *error)
+{
+    if (!step_request_is_busy(error))
+        return false;
+    step_failover_fail(operation, "a script is running, and its writes would be lost. Wait until "
+                                  "it ends, or see slotctl check");
+    return true;
+}
+
+static void step_failover_ping_primary(struct operation *operation, step_on_reply *on_reply)
+{
+    static const struct bytes ping = { "PING", 4 };
+    step_ask(operation, step_current(operation)->peer, 1, operation->options.request_ms, on_reply,
+        NULL, &ping, 1);
+}
+
+static void step_failover_on_old_primary(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (step_request_is_busy(error))
+        step_end(operation, OPERATION_FAILED,
+            "%s has taken over, but %s was running a script, and keeps its writes to itself. When "
+            "the script has ended, run SAVE on that node, copy its RDB file, and replace the node",
+            step_node_name(operation, step_current(operation)->node),
+            step_node_name(operation, node));
+    else
+        step_done(operation);
+}
+
+static void step_failover_on_promoted(struct operation *operation)
+{
+    const struct model_node *old = step_node_in_model(operation, step_current(operation)->peer);
+    bool is_plain = operation->plan.mode == PLAN_FAILOVER_PLAIN;
+    if (is_plain) /* otherwise no primary was awaited */
+        step_held_up(operation, operation->step_started);
+    if (is_plain && old != NULL && model_node_responds(old) && !model_node_is_slotd(old))
+        step_failover_ping_primary(operation, step_failover_on_old_primary);
+    else
+        step_done(operation);
+}
+
+static void step_failover_on_pinged(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (!step_failover_stop_for_script(operation, error))
+        step_failover_order(operation);
+}
+
 static void step_failover_on_role(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -55,13 +107,14 @@ static void step_failover_on_role(
     if (told && bytes_is(role, "master")) {
         step_log(operation, "%s is primary after %s", step_node_name(operation, node),
             format_duration(&age, waited));
-        if (operation->plan.mode == PLAN_FAILOVER_PLAIN) /* otherwise no primary was awaited */
-            step_held_up(operation, operation->step_started);
-        step_done(operation);
+        step_failover_on_promoted(operation);
     } else if (waited >= ORDER_AGAIN_MS && operation->waiting == 1) {
         step_log(
             operation, "the failover on %s timed out; retrying", step_node_name(operation, node));
-        step_failover_order(operation);
+        if (operation->plan.mode == PLAN_FAILOVER_PLAIN)
+            step_failover_ping_primary(operation, step_failover_on_pinged);
+        else
+            step_failover_order(operation);
     } else if (waited >= LIMIT_MS) {
         step_failover_fail(
             operation, error != NULL ? error
@@ -265,7 +318,7 @@ static void step_failover_on_slots(
     if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,
             "CLUSTER", "NODES", NULL);
-    else
+    else if (!step_failover_stop_for_script(operation, error))
         step_failover_begin(operation);
 }
 
@@ -296,6 +349,8 @@ static void step_failover_on_info(
     struct bytes info;
     struct format keys;
     char why[300];
+    if (step_failover_stop_for_script(operation, error))
+        return;
     if (error == NULL && reply_text(reply, &info) &&
         key_comparison_add(&operation->comparison, info, client_now())) {
         step_failover_ask_info(operation);
