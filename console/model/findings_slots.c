@@ -658,7 +658,23 @@ static void findings_find_open(
     }
 }
 
-/* outdated: the keys of the node's leftovers, or else its other strays. */
+/* The node doesn't list these slots, and isn't importing them. */
+static void findings_advise_on_old_copy(
+    struct finding *finding, const struct model *model, int64_t keys)
+{
+    char command[sizeof finding->advice];
+    if (findings_advise_keeping(finding, model, keys))
+        return;
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "%s was a replica of the owner. To merge the copy, run %s --merge SLOTS; no key is lost, "
+        "but "
+        "deleted keys reappear. To discard it, send that node CLUSTER SETSLOT SLOT IMPORTING "
+        "OWNER-ID, then ASKING and DEL for each key, and run slotctl fix",
+        finding->name, command);
+}
+
+/* outdated: the keys of open_slots_has_old_copy, or else the node's other strays. */
 static void findings_add_stray_keys(struct findings *findings, const struct finding_row *row,
     const struct model *model, int index, bool outdated)
 {
@@ -672,7 +688,7 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
             state->second_owner == index || open_slots_has(model, slot) ||
             (!state->served && recovery_find_successor(model, state->owner) == index))
             continue; /* the repair of that finding covers these keys */
-        if (slot_set_has(&node->leftovers, slot) != outdated)
+        if (open_slots_has_old_copy(model, index, slot) != outdated)
             continue;
         slot_set_add(&set, slot);
         keys += node->strays[k].keys;
@@ -692,8 +708,10 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
                                           : "");
     finding_set_slots(finding, &set);
     finding_set_repair(finding, model, REPAIR_MOVE_KEYS, index);
-    if (outdated)
+    if (outdated && slot_set_overlaps(&set, &node->leftovers))
         findings_advise_on_leftovers(finding, model, index, keys);
+    else if (outdated)
+        findings_advise_on_old_copy(finding, model, keys);
 }
 
 /* Known only after a count of all keys, see key_count.h. */

@@ -30,6 +30,16 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot)
                    model->open_keys[slot] > 0));
 }
 
+bool open_slots_has_old_copy(const struct model *model, int index, unsigned slot)
+{
+    const struct model_node *node = model->nodes[index];
+    int owner = model->slots[slot].owner;
+    return slot_set_has(&node->leftovers, slot) ||
+           (owner != MODEL_NOBODY && !model_node_is_slotd(node) &&
+               node->figures.second_offset > 0 &&
+               strcmp(node->figures.replid2, model->nodes[owner]->figures.replid) == 0);
+}
+
 /* The primary that the node's shard has now. */
 static int open_slots_primary_of(const struct model *model, int index)
 {

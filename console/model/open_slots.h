@@ -17,6 +17,9 @@ bool open_slots_has(const struct model *model, unsigned slot);
  * and has loaded it from a file, and the owner has been serving the slot without migrating it
  * there. For Redis, this is known only after the slot's keys have been counted. */
 bool open_slots_is_leftover(const struct model *model, unsigned slot);
+/* Whether the node's keys in a slot of another may be outdated: it says so, or it was a replica of
+ * the owner before it became a primary, as after its move to another shard. */
+bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot);
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */
 int open_slots_target(const struct model *model, unsigned slot);

@@ -139,8 +139,10 @@ bool plan_repair_move_keys(const struct repair *repair)
     int from = model_find_id(model, &finding->repair_node);
     if (from == MODEL_NOBODY)
         return error_set(repair->error, "%s is gone", finding->name);
-    if (slot_set_overlaps(finding->slots, &model->nodes[from]->leftovers) &&
-        !plan_repair_may_merge(repair))
+    bool is_old = false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        is_old |= slot_set_has(finding->slots, s) && open_slots_has_old_copy(model, from, s);
+    if (is_old && !plan_repair_may_merge(repair))
         return false;
     for (int to = 0; to < (int)model->node_count; to++) {
         struct slot_set set = { { 0 } };

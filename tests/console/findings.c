@@ -647,6 +647,56 @@ Test(console_findings, finds_a_script_that_blocks_redis, LONG_TEST)
         client_close(clients[i]);
 }
 
+Test(console_findings, a_script_that_has_written_allows_only_a_forced_failover, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(
+        3, 1, "busy-reply-threshold 100\ncluster-node-timeout 20000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    struct client *client = client_open(node_port(primary));
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", 30);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_assert(client_queue(
+                  client, "EVAL %s 1 {06S}", "redis.call('set', KEYS[1], 1) while true do end") &&
+              client_flush(client));
+    expect_found(port, "slots-not-served", "problem", "is busy with a script");
+    cr_expect_eq(
+        slotctl("-p %d failover %d --yes", port, node_port(replica)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("without the script's writes"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix slots-not-served --yes", port), 1, "%s", slotctl_output);
+    const char *command = scratch_printf("failover %d --force", node_port(replica));
+    cr_expect(slotctl_printed(command), "%s", slotctl_output);
+    slotctl("-p %d %s --yes", port, command);
+    cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
+    node_expect(replica, "30", "DBSIZE");
+    node_kill(primary);
+    client_close(client);
+}
+
+/* The replica is promoted in another shard before it has synchronized. */
+Test(console_findings, the_keys_of_a_former_replica_are_merged_only_on_request, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(2, 1, "repl-diskless-sync-delay 0\ncluster-allow-replica-migration no\n");
+    struct node *old = cluster->nodes[0], *next = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, old);
+    node_expect(old, "OK", "SET {06S} deleted");
+    wait_until(20000, node_in_sync(replica, old));
+    node_expect(next, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(next));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    node_expect(old, "1", "DEL {06S}");
+    wait_until(20000, node_has_role(next, "slave"));
+    expect_found(node_port(old), "keys-elsewhere", "warning", "may be outdated");
+    cr_expect_eq(
+        slotctl("-p %d fix keys-elsewhere --yes", node_port(old)), 1, "%s", slotctl_output);
+    node_expect(old, "(nil)", "GET {06S}");
+    slotctl("-p %d fix keys-elsewhere --merge 0 --yes", node_port(old));
+    node_expect(old, "deleted", "GET {06S}");
+}
+
 static void finds_refused_writes(void)
 {
     /* If a primary of slotd cannot save for two node timeouts, its replica takes over. */
