@@ -667,10 +667,11 @@ static void findings_advise_on_old_copy(
         return;
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
-        "%s was a replica of the owner. To merge the copy, run %s --merge SLOTS; no key is lost, "
-        "but "
-        "deleted keys reappear. To discard it, send that node CLUSTER SETSLOT SLOT IMPORTING "
-        "OWNER-ID, then ASKING and DEL for each key, and run slotctl fix",
+        "%s was a replica in the owner's shard. To merge the copy, run %s --merge SLOTS; no key is "
+        "lost, but deleted keys reappear. To discard it, send that node CLUSTER SETSLOT SLOT "
+        "IMPORTING OWNER-ID, then ASKING and DEL for each key, and run slotctl fix; keys that "
+        "exist "
+        "only in the copy are lost",
         finding->name, command);
 }
 

@@ -37,7 +37,8 @@ bool open_slots_has_old_copy(const struct model *model, int index, unsigned slot
     return slot_set_has(&node->leftovers, slot) ||
            (owner != MODEL_NOBODY && !model_node_is_slotd(node) &&
                node->figures.second_offset > 0 &&
-               strcmp(node->figures.replid2, model->nodes[owner]->figures.replid) == 0);
+               (strcmp(node->figures.replid2, model->nodes[owner]->figures.replid) == 0 ||
+                   strcmp(node->figures.replid2, model->nodes[owner]->figures.replid2) == 0));
 }
 
 /* The primary that the node's shard has now. */

@@ -40,6 +40,16 @@ struct plan_step *plan_repair_add_give_up(
     return step;
 }
 
+/* Only slotd records where such keys have come from. */
+static void plan_repair_note_origin(const struct repair *repair, int from)
+{
+    if (!repair->plan->merges && !model_node_is_slotd(repair->model->nodes[from]))
+        plan_note(repair->plan,
+            "if %s has these keys from its time as a replica, and not from an interrupted move, "
+            "they may be outdated: keys that clients have deleted since come back",
+            finding_node_name(repair->model, from).text);
+}
+
 static bool plan_repair_check_receiver(const struct repair *repair, int node)
 {
     return plan_risks_check_leftovers(
@@ -78,6 +88,7 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
         (!repair->model->nodes[from]->says_ok && !plan_repair_announce_owner(repair, from, owner)))
         return false;
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
+    plan_repair_note_origin(repair, from);
     return true;
 }
 
@@ -166,6 +177,7 @@ bool plan_repair_move_keys(const struct repair *repair)
         step->keys = model_node_count_strays(model->nodes[from], &set);
         step->bytes = -1;
     }
+    plan_repair_note_origin(repair, from);
     return true;
 }
 

@@ -129,6 +129,7 @@ struct operation {
 
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
     struct key_comparison comparison; /* before a failover */
+    bool primary_has_answered;        /* right before a failover, and it is Redis or Valkey */
 
     struct operation_report report;
 };

@@ -3,7 +3,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
-#include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 
@@ -95,9 +95,12 @@ void step_command_save(struct operation *operation)
 /* The node's own error suggests SHUTDOWN NOSAVE, without saying what that can lose. */
 static void step_command_fail_unkillable(struct operation *operation, int node)
 {
-    const struct model_node *known = step_node_in_model(operation, node);
     const struct model *model = operation->options.model;
-    int replica = known != NULL ? model_best_replica(model, known) : MODEL_NOBODY;
+    int index = step_node_index(operation, node), replica = MODEL_NOBODY;
+    if (index != MODEL_NOBODY && !model->nodes[index]->replica) {
+        struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
+        replica = recovery.copy != RECOVERY_NO_COPY ? recovery.replica : MODEL_NOBODY;
+    }
     char first[300] = "";
     if (replica != MODEL_NOBODY)
         text_print(first, sizeof first,

@@ -79,11 +79,10 @@ static void step_failover_on_old_primary(
 
 static void step_failover_on_promoted(struct operation *operation)
 {
-    const struct model_node *old = step_node_in_model(operation, step_current(operation)->peer);
     bool is_plain = operation->plan.mode == PLAN_FAILOVER_PLAIN;
     if (is_plain) /* otherwise no primary was awaited */
         step_held_up(operation, operation->step_started);
-    if (is_plain && old != NULL && model_node_responds(old) && !model_node_is_slotd(old))
+    if (is_plain && operation->primary_has_answered)
         step_failover_ping_primary(operation, step_failover_on_old_primary);
     else
         step_done(operation);
@@ -92,7 +91,12 @@ static void step_failover_on_promoted(struct operation *operation)
 static void step_failover_on_pinged(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (!step_failover_stop_for_script(operation, error))
+    if (step_request_is_busy(error))
+        step_failover_fail(operation,
+            "a script began just before the order, and the primary can crash when it ends. Make "
+            "sure that it isn't restarted before its replica has taken over, or run this failover "
+            "with --force now, which loses the script's writes");
+    else
         step_failover_order(operation);
 }
 
@@ -315,6 +319,9 @@ static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     bool reachable;
+    const struct model_node *primary = step_node_in_model(operation, node);
+    operation->primary_has_answered =
+        reply != NULL && (primary == NULL || !model_node_is_slotd(primary));
     if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,
             "CLUSTER", "NODES", NULL);
