@@ -72,7 +72,7 @@ struct import_follow {
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
     struct event *signal;        /* owned */
-    bool reads_input, finishing;
+    bool reads_input, finishing, awaits_script;
     int64_t shown; /* client_now() of the last line */
 };
 
@@ -488,11 +488,28 @@ static void follow_show(struct import_follow *follow, int64_t lag_ms)
         cli_print(cli, ", %s REFUSED", format_count(&count, refused));
     if (follow->finishing && follow->written.count > 0)
         cli_print(cli, "; clients are still writing to %s", follow->written.names);
+    else if (follow->awaits_script)
+        cli_print(cli, "; a script is still running on the source");
     cli_print(cli, terminal ? "\033[K" : "\n");
     fflush(stdout);
 }
 
 /* --- all rounds --- */
+
+/* slotd answers while a script runs, whose writes enter the stream only when it ends. */
+static bool follow_has_running_script(struct import_follow *follow)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("clients") }, info;
+    struct error ignored; /* the next round reports a source that doesn't answer */
+    bool runs = false;
+    for (size_t i = 0; i < follow->source_count && !runs; i++) {
+        import_open_source(follow->import, &follow->sources[i].address, 0);
+        redisReply *reply = client_node_ask(follow->import->source, argv, 2, 0, &ignored);
+        runs = reply_text(reply, &info) && reply_field_number(info, "slow_scripts", 0) > 0;
+        freeReplyObject(reply);
+    }
+    return runs;
+}
 
 static void follow_copy_until_finished(struct import_follow *follow)
 {
@@ -506,6 +523,10 @@ static void follow_copy_until_finished(struct import_follow *follow)
             follow->shown = 0;
         }
         bool is_last = quiet != 0 && begun - quiet >= QUIET_MS;
+        if (is_last) {
+            follow->awaits_script = follow_has_running_script(follow);
+            is_last = !follow->awaits_script;
+        }
         follow_copy_changes(follow);
         if (is_last && follow->written.count == 0 && !follow_has_failed(follow)) {
             follow_watch_cluster(follow);

@@ -56,6 +56,7 @@ static void script_info_append_busy(struct buffer *out)
         [BUSY_NOTHING] = "none", [BUSY_SCRIPT] = "script", [BUSY_FUNCTION] = "function"
     };
     buffer_printf(out, "busy_script:%s\r\n", kinds[busy_script_kind()]);
+    buffer_printf(out, "slow_scripts:%u\r\n", atomic_load(&busy_count));
 }
 
 static void script_info_append_stats(struct buffer *out)

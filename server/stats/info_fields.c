@@ -26,6 +26,7 @@ static const struct field clients[] = {
     { "paused_actions", NULL },
     { "paused_timeout_milliseconds", NULL },
     { "busy_script", NULL },
+    { "slow_scripts", NULL },
     { NULL, NULL },
 };
 

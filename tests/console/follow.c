@@ -438,6 +438,25 @@ Test(console_follow, only_an_enter_after_the_first_copy_finishes)
     terminal_wait(terminal, 30000, "ended: 0");
 }
 
+Test(console_follow, waits_for_a_script_that_is_still_running, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    struct client *client = client_open(node_port(source));
+    start_single_target();
+    node_expect(source, "OK", "SET key old");
+    start_import(source, "");
+    wait_until_following();
+    cr_assert(
+        client_queue(client, "EVAL %s 1 late",
+            "redis.call('set', KEYS[1], 1) redis.log(redis.LOG_WARNING, 'it runs') "
+            "local start = redis.call('time')[1] while redis.call('time')[1] - start < 4 do end") &&
+        client_flush(client));
+    wait_until(20000, node_log_has(source, "it runs"));
+    finish_import();
+    node_expect(target->nodes[0], "1", "GET late");
+    client_close(client);
+}
+
 /* Half of the keys of slot 15495 move from the third primary to the first, and then the third
  * forgets the move. */
 static void strand_keys(struct cluster *source)
