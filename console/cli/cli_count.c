@@ -4,6 +4,7 @@
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
+#include "console/model/open_slots.h"
 #include "console/model/slot_load.h"
 #include <stdlib.h>
 
@@ -78,7 +79,7 @@ void cli_count_hidden_keys(struct cli *cli)
     bool done = false;
     for (int i = 0; i < (int)model->node_count; i++)
         if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
-            model_node_may_hide_keys(model->nodes[i]))
+            (model_node_may_hide_keys(model->nodes[i]) || open_slots_has_changed_shard(model, i)))
             nodes[count++] = i;
     if (count > 0)
         cli_count_finish(

@@ -11,7 +11,8 @@ bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes);
 bool cli_count_keys_elsewhere(struct cli *cli);
 /* Does both for all slots, if any node would delete such keys in a restart or failover. */
 void cli_count_keys_at_risk(struct cli *cli);
-/* Counts the hidden keys of all primaries that can have any: see model_node_may_hide_keys. */
+/* Counts the keys that a move to a primary could make visible: see model_node_may_hide_keys and
+ * open_slots_has_changed_shard. */
 void cli_count_hidden_keys(struct cli *cli);
 /* Before a forced failover in the node's shard, counts the keys of other shards that Valkey would
  * delete: on the primary or on its replicas, see guard_can_move_strays. */

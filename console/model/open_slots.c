@@ -30,15 +30,28 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot)
                    model->open_keys[slot] > 0));
 }
 
-bool open_slots_has_old_copy(const struct model *model, int index, unsigned slot)
+static bool open_slots_has_followed(const struct model_node *node, const struct model_node *other)
 {
-    const struct model_node *node = model->nodes[index];
+    return node != other && !model_node_is_slotd(node) && node->figures.second_offset > 0 &&
+           (strcmp(node->figures.replid2, other->figures.replid) == 0 ||
+               strcmp(node->figures.replid2, other->figures.replid2) == 0);
+}
+
+bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot)
+{
     int owner = model->slots[slot].owner;
-    return slot_set_has(&node->leftovers, slot) ||
-           (owner != MODEL_NOBODY && !model_node_is_slotd(node) &&
-               node->figures.second_offset > 0 &&
-               (strcmp(node->figures.replid2, model->nodes[owner]->figures.replid) == 0 ||
-                   strcmp(node->figures.replid2, model->nodes[owner]->figures.replid2) == 0));
+    return slot_set_has(&model->nodes[node]->leftovers, slot) ||
+           (owner != MODEL_NOBODY &&
+               open_slots_has_followed(model->nodes[node], model->nodes[owner]));
+}
+
+bool open_slots_has_changed_shard(const struct model *model, int node)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->slot_count > 0 &&
+            open_slots_has_followed(model->nodes[node], model->nodes[i]))
+            return true;
+    return false;
 }
 
 /* The primary that the node's shard has now. */

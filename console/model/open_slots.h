@@ -20,6 +20,8 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot);
 /* Whether the node's keys in a slot of another may be outdated: it says so, or it was a replica of
  * the owner before it became a primary, as after its move to another shard. */
 bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot);
+/* Whether this primary was such a replica of any other. */
+bool open_slots_has_changed_shard(const struct model *model, int node);
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */
 int open_slots_target(const struct model *model, unsigned slot);

@@ -314,6 +314,19 @@ bool plan_risks_check_leftovers(
     return true;
 }
 
+static bool plan_risks_has_old_copy(
+    const struct model *model, int index, const struct slot_set *slots)
+{
+    const struct model_node *node = model->nodes[index];
+    for (size_t k = 0; k < node->stray_count; k++) {
+        unsigned slot = node->strays[k].slot;
+        if (slot_set_has(slots, slot) && !open_slots_has(model, slot) &&
+            open_slots_has_old_copy(model, index, slot))
+            return true;
+    }
+    return slot_set_overlaps(slots, &node->leftovers);
+}
+
 /* Nothing records how many keys an interrupted operation had moved. */
 static void plan_risks_note_losses(struct plan *plan, const struct model *model)
 {
@@ -344,8 +357,7 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             plan_free(plan);
             return false;
         }
-        if (!move.step->resumed &&
-            slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers)) {
+        if (!move.step->resumed && plan_risks_has_old_copy(model, to, move.step->slots)) {
             plan_free(plan);
             return error_set(error,
                 "%s has a copy of some of these slots that may be outdated; slotctl check shows "

@@ -692,6 +692,10 @@ Test(console_findings, the_keys_of_a_former_replica_are_merged_only_on_request, 
     expect_found(node_port(old), "keys-elsewhere", "warning", "may be outdated");
     cr_expect_eq(
         slotctl("-p %d fix keys-elsewhere --yes", node_port(old)), 1, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", node_port(old), node_port(replica)), 1,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
     node_expect(old, "(nil)", "GET {06S}");
     slotctl("-p %d fix keys-elsewhere --merge 0 --yes", node_port(old));
     node_expect(old, "deleted", "GET {06S}");
