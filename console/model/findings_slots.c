@@ -670,8 +670,7 @@ static void findings_advise_on_old_copy(
         "%s was a replica in the owner's shard. To merge the copy, run %s --merge SLOTS; no key is "
         "lost, but deleted keys reappear. To discard it, send that node CLUSTER SETSLOT SLOT "
         "IMPORTING OWNER-ID, then ASKING and DEL for each key, and run slotctl fix; keys that "
-        "exist "
-        "only in the copy are lost",
+        "exist only in the copy are lost",
         finding->name, command);
 }
 

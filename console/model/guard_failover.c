@@ -79,8 +79,7 @@ bool guard_check_hand_over(const struct model *model, int replica, int primary, 
     if (model->nodes[primary]->contact == MODEL_SCRIPT_RUNS)
         return error_set(error,
             "%s is running a script, and would hand over without the script's writes. Wait until "
-            "it "
-            "ends, or see slotctl check",
+            "it ends, or see slotctl check",
             finding_node_name(model, primary).text);
     if (holder != MODEL_NOBODY)
         return error_set(error,
