@@ -313,9 +313,9 @@ check: deps ## run the long tests, and most others with sanitizers and valgrind
 		-g asan-dashboard -s -e CONSOLE=$(OUT_asan)/slotctl -e TEST_SLOWNESS=2 $(DASHBOARD_BIN) \
 		-g long -s -e TESTS=long $(filter-out $(DASHBOARD_BIN),$(CONSOLE_BIN)) $(INTEROP_BIN) \
 		-g heavy -s -e TESTS=heavy $(INTEGRATION_BIN) $(FAULT_BIN) $(UNIT_release) \
-		-g tsan-integration -s -e TESTS=threads -e SERVER=$(OUT_tsan)/slotd -e TEST_SLOWNESS=4 $(INTEGRATION_BIN) \
-		-g asan-integration -s -e TESTS=sanitized -e SERVER=$(OUT_asan)/slotd -e TEST_SLOWNESS=2 $(INTEGRATION_BIN) $(FAULT_BIN) \
-		-g valgrind-unit -e TESTS=sanitized -e TEST_SLOWNESS=20 -w "$(VALGRIND)" $(UNIT_valgrind) \
+		-g asan-integration -s -r -e TESTS=sanitized -e SERVER=$(OUT_asan)/slotd -e TEST_SLOWNESS=2 $(INTEGRATION_BIN) $(FAULT_BIN) \
+		-g tsan-integration -s -r -e TESTS=threads -e SERVER=$(OUT_tsan)/slotd -e TEST_SLOWNESS=4 $(INTEGRATION_BIN) \
+		-g valgrind-unit -r -e TESTS=sanitized -e TEST_SLOWNESS=20 -w "$(VALGRIND)" $(UNIT_valgrind) \
 		-g tsan-unit -e TESTS=threads -e TEST_SLOWNESS=6 $(UNIT_tsan) \
 		-g asan-unit -e TESTS=sanitized -e TEST_SLOWNESS=2 $(UNIT_asan) \
 		-g fuzz $(call FUZZ_RUNS,$(OUT_asan))
