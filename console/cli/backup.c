@@ -301,9 +301,9 @@ static void backup_warn_of_idle_shards(struct cli *cli)
     struct format keys;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        int primary = guard_primary_of(model, i);
-        bool is_copy = node->replica && primary != MODEL_NOBODY &&
-                       finding_has_figures(model->nodes[primary]) && node->figures.link_up;
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool is_copy = primary != MODEL_NOBODY && finding_has_figures(model->nodes[primary]) &&
+                       node->figures.link_up;
         if (finding_has_figures(node) && node->figures.keys > 0 && !is_copy &&
             (node->shard < 0 || model->shards[node->shard].slot_count == 0))
             cli_announce(cli,
@@ -482,6 +482,14 @@ static bool backup_has_own_files(struct backup *backup)
 
 /* --- changes during the copy --- */
 
+/* The present owner of the shard's first slot, or MODEL_NOBODY. */
+static int backup_find_owner(const struct backup_shard *shard, const struct model *model)
+{
+    unsigned first = 0, last;
+    slot_set_next_range(&shard->slots, &first, &last);
+    return model->slots[first].owner;
+}
+
 /* Whether the snapshot has all writes that the primary had when its source was chosen. A replica may
  * have been reset or reassigned since, and a primary restarted. Redis and Valkey also send a snapshot
  * that they had begun for an earlier request. A primary changes its replication ID when it gets its
@@ -490,9 +498,7 @@ static bool backup_snapshot_is_current(const struct backup_shard *shard, const s
 {
     char id[NODE_ID_LEN + 1];
     long long offset;
-    unsigned first = 0, last;
-    slot_set_next_range(&shard->slots, &first, &last);
-    const struct model_node *owner = model->nodes[model->slots[first].owner];
+    const struct model_node *owner = model->nodes[backup_find_owner(shard, model)];
     if (sscanf(shard->moment, "%40s %lld", id, &offset) != 2)
         return false;
     bool is_of_owner = strcmp(owner->figures.replid, id) == 0;
@@ -509,9 +515,7 @@ static bool backup_snapshot_is_current(const struct backup_shard *shard, const s
  * in the statistics. A replica that has taken over continues the primary's replication history. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
-    unsigned first = 0, last;
-    slot_set_next_range(&shard->slots, &first, &last);
-    int owner = model->slots[first].owner;
+    int owner = backup_find_owner(shard, model);
     if (owner == MODEL_NOBODY ||
         memcmp(&model->nodes[owner]->slots, &shard->slots, sizeof shard->slots) != 0)
         return false;

@@ -48,6 +48,7 @@ static void config_change_refused(struct config_change *change, const char *why)
     memcpy(before, change->error, sizeof before);
     switch (change->phase) {
     case CHECKING:
+    case TESTING_DISKS:
         text_print(change->error, sizeof change->error, "nothing was changed: %s: %s", name, why);
         change->phase = REVERTING;
         change->next = change->count; /* there is no node to restore */
@@ -280,7 +281,7 @@ static struct client_node *config_change_connection(struct config_change *change
 static void config_change_send(struct config_change *change, const char *value)
 {
     struct client_node *node = config_change_connection(change);
-    if (change->phase == CHECKING && config_change_saves_nodes_conf(change->directive)) {
+    if (change->phase == TESTING_DISKS) {
         change->sent = client_node_send_words(
             node, 0, config_change_on_saved, change, "CLUSTER", "SAVECONFIG", NULL);
         return;
@@ -307,15 +308,15 @@ static void config_change_go_on(struct config_change *change)
         const char *id = change->nodes[change->next].id.text;
         const json_t *to = json_object_get(change->to, id);
         const json_t *value = change->phase == REVERTING ? json_object_get(change->from, id) : to;
-        if ((to != NULL && value != NULL) ||
-            (change->phase == CHECKING && config_change_saves_nodes_conf(change->directive))) {
+        if ((to != NULL && value != NULL) || change->phase == TESTING_DISKS) {
             config_change_send(change, json_string_value(value));
             return;
         }
         change->next += change->phase == REVERTING ? (size_t)-1 : 1;
     }
-    if (change->phase == CHECKING || (change->phase == CHANGING && change->rewrite)) {
-        change->phase = change->phase == CHECKING ? CHANGING : REWRITING;
+    bool has_checked = change->phase == CHECKING || change->phase == TESTING_DISKS;
+    if (has_checked || (change->phase == CHANGING && change->rewrite)) {
+        change->phase = has_checked ? CHANGING : REWRITING;
         change->next = 0;
         config_change_go_on(change);
         return;
@@ -423,10 +424,9 @@ struct config_change *config_change_start(struct client *client,
     change->count = request->count;
     change->rewrite = request->rewrite;
     change->undo = request->undo;
-    change->phase = strcmp(request->directive, "requirepass") == 0 ||
-                            config_change_saves_nodes_conf(request->directive)
-                        ? CHECKING
-                        : CHANGING;
+    change->phase = strcmp(request->directive, "requirepass") == 0       ? CHECKING
+                    : config_change_saves_nodes_conf(request->directive) ? TESTING_DISKS
+                                                                         : CHANGING;
     change->client = client;
     change->model = request->model;
     change->done = done;

@@ -5,7 +5,7 @@
 
 #include "console/operation/config_change.h"
 
-enum config_phase { CHECKING, CHANGING, REVERTING, REWRITING };
+enum config_phase { CHECKING, TESTING_DISKS, CHANGING, REVERTING, REWRITING };
 
 struct config_change {
     char *directive;
