@@ -49,9 +49,9 @@ struct backup_shard {
     uint64_t epoch; /* of the primary, as are the two IDs */
     char run_id[NODE_ID_LEN + 1], replid[NODE_ID_LEN + 1];
     struct slot_set slots;
-    int64_t expected;          /* key count reported by the primary */
-    int64_t migrations;        /* of the primary before the copy, see cli_migrations_count */
-    struct cli_position least; /* of the primary after that */
+    int64_t expected;                 /* key count reported by the primary */
+    int64_t migrations;               /* of the primary before the copy, see cli_migrations_count */
+    struct cli_position min_position; /* that the snapshot must have reached */
 
     struct full_sync *sync;
     int fd;
@@ -179,16 +179,18 @@ static int64_t backup_count_migrations(const struct backup_shard *shard)
     return cli_migrations_count(cli_connection(cli, &shard->primary_address), cli_request_ms(cli));
 }
 
-/* Later moves are detected by backup_shard_is_as_before, so the snapshot must reach an offset that is
- * newer than everything that function compares. While clients write, the model may not show that a
- * replica is missing keys. deadline: a client_now(). */
+/* Records the primary's migration count, and then its replication position, so that every move is
+ * either included in that position or detected by backup_shard_is_as_before. The primary becomes
+ * the source if the replica is missing keys, or doesn't reach the position by the deadline, a
+ * client_now(). */
 static bool backup_check_source(struct backup_shard *copy, int64_t deadline)
 {
     struct cli *cli = copy->backup->cli;
     copy->migrations = backup_count_migrations(copy);
-    bool is_known = cli_replicas_ask_position(cli, &copy->primary_address, &copy->least);
+    bool is_known = cli_replicas_ask_position(cli, &copy->primary_address, &copy->min_position);
     if (!copy->from_replica ||
-        (is_known && cli_replicas_await(cli, &copy->source_address, &copy->least, deadline) &&
+        (is_known &&
+            cli_replicas_await(cli, &copy->source_address, &copy->min_position, deadline) &&
             cli_replicas_count_missing(cli, &copy->source) == 0))
         return true;
     int primary = model_find_id(cli->model, &copy->primary);
@@ -294,8 +296,8 @@ static json_t *backup_shard_to_json(const struct backup_shard *shard)
     return json;
 }
 
-/* Such keys remain on the target of a move that was interrupted, and on its replicas. */
-static void backup_warn_of_idle_shards(struct cli *cli)
+/* A shard without slots has keys if it was the target of an interrupted move. */
+static void backup_warn_of_slotless_keys(struct cli *cli)
 {
     const struct model *model = cli->model;
     struct format keys;
@@ -328,7 +330,7 @@ static void backup_print_plan(const struct backup *backup)
         if (model_has_surplus(backup->cli->model, backup->cli->model->nodes[i]))
             cli_print(backup->cli, "  warning: %s, and the backup may lack them\n",
                 recovery_describe_surplus(backup->cli->model, i).text);
-    backup_warn_of_idle_shards(backup->cli);
+    backup_warn_of_slotless_keys(backup->cli);
     for (unsigned i = 0; i < backup->cli->model->log.loss_count; i++)
         cli_announce(backup->cli, "warning: %s. Keep your earlier backups",
             backup->cli->model->log.losses[i].text);
@@ -501,13 +503,13 @@ static bool backup_snapshot_is_current(const struct backup_shard *shard, const s
     const struct model_node *owner = model->nodes[backup_find_owner(shard, model)];
     if (sscanf(shard->moment, "%40s %lld", id, &offset) != 2)
         return false;
-    bool is_of_owner = strcmp(owner->figures.replid, id) == 0;
+    bool has_owners_replid = strcmp(owner->figures.replid, id) == 0;
     bool is_primary = node_id_equal(&owner->id, &shard->primary);
-    if (is_of_owner && is_primary && strcmp(owner->run_id, shard->run_id) != 0)
+    if (has_owners_replid && is_primary && strcmp(owner->run_id, shard->run_id) != 0)
         return false;
-    if (strcmp(id, shard->least.replid) == 0 ||
-        (is_of_owner && strcmp(owner->figures.replid2, shard->least.replid) == 0))
-        return offset >= shard->least.offset;
+    if (strcmp(id, shard->min_position.replid) == 0 ||
+        (has_owners_replid && strcmp(owner->figures.replid2, shard->min_position.replid) == 0))
+        return offset >= shard->min_position.offset;
     return is_primary && !shard->from_replica;
 }
 
@@ -612,11 +614,11 @@ static void backup_print_result(const struct backup *backup)
             format_count(&keys, strays));
 }
 
-/* A new primary can't show whether slots had left the shard for a while, or whether its predecessor
- * had restarted before the snapshot. Returns whether such a file has fewer keys than expected. */
+/* Once a primary has changed, a temporary move of its slots or a restart before the snapshot can no
+ * longer be detected. Returns whether the file of such a shard has fewer keys than expected. */
 static bool backup_warn_of_changed_primaries(const struct backup *backup)
 {
-    bool is_short = false;
+    bool lacks_keys = false;
     for (size_t i = 0; i < backup->count; i++) {
         const struct backup_shard *shard = &backup->shards[i];
         struct format keys, expected;
@@ -627,9 +629,9 @@ static bool backup_warn_of_changed_primaries(const struct backup *backup)
             "backup, so slotctl can't verify that %s is complete. It has %s; the primary had %s",
             shard->letter, shard->file, format_keys(&keys, shard->keys),
             format_count(&expected, shard->expected));
-        is_short |= shard->keys < shard->expected;
+        lacks_keys |= shard->keys < shard->expected;
     }
-    return is_short;
+    return lacks_keys;
 }
 
 static bool backup_write(struct backup *backup)
@@ -705,7 +707,7 @@ static int backup_do(struct backup *backup, const char *path)
     bool ok = backup_try(backup, path, ATTEMPTS);
     if (ok)
         backup_print_result(backup);
-    bool is_short = ok && backup_warn_of_changed_primaries(backup);
+    bool lacks_keys = ok && backup_warn_of_changed_primaries(backup);
     cli_interrupt_release(&backup->interrupt);
     char kept[PATH_MAX + 300] = "";
     if (backup->has_set_aside)
@@ -719,7 +721,7 @@ static int backup_do(struct backup *backup, const char *path)
             "the backup in %s is incomplete: it lacks %s. No node owns them, but one that is down "
             "or was forgotten may have their keys; see slotctl check%s",
             path, format_slots(&backup->missing).text, kept);
-    if (is_short)
+    if (lacks_keys)
         return cli_fail(backup->cli, CLI_PROBLEM,
             "the backup in %s may be incomplete. Keep your earlier backups, run slotctl check, and "
             "make another one%s",

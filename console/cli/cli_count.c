@@ -79,7 +79,8 @@ void cli_count_hidden_keys(struct cli *cli)
     bool done = false;
     for (int i = 0; i < (int)model->node_count; i++)
         if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
-            (model_node_may_hide_keys(model->nodes[i]) || open_slots_has_changed_shard(model, i)))
+            (model_node_may_hide_keys(model->nodes[i]) ||
+                open_slots_was_replica_elsewhere(model, i)))
             nodes[count++] = i;
     if (count > 0)
         cli_count_finish(

@@ -12,7 +12,7 @@ bool cli_count_keys_elsewhere(struct cli *cli);
 /* Does both for all slots, if any node would delete such keys in a restart or failover. */
 void cli_count_keys_at_risk(struct cli *cli);
 /* Counts the keys that a move to a primary could make visible: see model_node_may_hide_keys and
- * open_slots_has_changed_shard. */
+ * open_slots_was_replica_elsewhere. */
 void cli_count_hidden_keys(struct cli *cli);
 /* Before a forced failover in the node's shard, counts the keys of other shards that Valkey would
  * delete: on the primary or on its replicas, see guard_can_move_strays. */

@@ -658,7 +658,7 @@ static void findings_find_open(
     }
 }
 
-/* The node doesn't list these slots, and isn't importing them. */
+/* For a former replica. Unlike leftovers, its slots appear neither in INFO nor in CLUSTER NODES. */
 static void findings_advise_on_old_copy(
     struct finding *finding, const struct model *model, int64_t keys)
 {

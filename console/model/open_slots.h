@@ -17,11 +17,11 @@ bool open_slots_has(const struct model *model, unsigned slot);
  * and has loaded it from a file, and the owner has been serving the slot without migrating it
  * there. For Redis, this is known only after the slot's keys have been counted. */
 bool open_slots_is_leftover(const struct model *model, unsigned slot);
-/* Whether the node's keys in a slot of another may be outdated: it says so, or it was a replica of
- * the owner before it became a primary, as after its move to another shard. */
+/* Whether the keys that the node has in a slot that it doesn't own may be outdated: the node reports
+ * them as leftovers, or it was a replica in the owner's shard before it became a primary. */
 bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot);
-/* Whether this primary was such a replica of any other. */
-bool open_slots_has_changed_shard(const struct model *model, int node);
+/* Whether this primary was once a replica in another shard that still has slots. */
+bool open_slots_was_replica_elsewhere(const struct model *model, int node);
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */
 int open_slots_target(const struct model *model, unsigned slot);

@@ -129,7 +129,7 @@ struct operation {
 
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
     struct key_comparison comparison; /* before a failover */
-    bool primary_has_answered;        /* right before a failover, and it is Redis or Valkey */
+    bool checks_for_script; /* after a failover: the old primary is a reachable Redis or Valkey */
 
     struct operation_report report;
 };

@@ -69,7 +69,8 @@ static void step_failover_on_old_primary(
 {
     if (step_request_is_busy(error))
         step_end(operation, OPERATION_FAILED,
-            "%s has taken over, but %s was running a script, and keeps its writes to itself. When "
+            "%s has taken over, but %s was running a script, whose writes were not replicated. "
+            "When "
             "the script has ended, run SAVE on that node, copy its RDB file, and replace the node",
             step_node_name(operation, step_current(operation)->node),
             step_node_name(operation, node));
@@ -82,7 +83,7 @@ static void step_failover_on_promoted(struct operation *operation)
     bool is_plain = operation->plan.mode == PLAN_FAILOVER_PLAIN;
     if (is_plain) /* otherwise no primary was awaited */
         step_held_up(operation, operation->step_started);
-    if (is_plain && operation->primary_has_answered)
+    if (is_plain && operation->checks_for_script)
         step_failover_ping_primary(operation, step_failover_on_old_primary);
     else
         step_done(operation);
@@ -93,9 +94,10 @@ static void step_failover_on_pinged(
 {
     if (step_request_is_busy(error))
         step_failover_fail(operation,
-            "a script began just before the order, and the primary can crash when it ends. Make "
-            "sure that it isn't restarted before its replica has taken over, or run this failover "
-            "with --force now, which loses the script's writes");
+            "a script started just as the failover began, and the primary may crash when the "
+            "script "
+            "ends. Don't let the primary restart before its replica has taken over. Or run this "
+            "failover with --force now, which loses the script's writes");
     else
         step_failover_order(operation);
 }
@@ -320,7 +322,7 @@ static void step_failover_on_slots(
 {
     bool reachable;
     const struct model_node *primary = step_node_in_model(operation, node);
-    operation->primary_has_answered =
+    operation->checks_for_script =
         reply != NULL && (primary == NULL || !model_node_is_slotd(primary));
     if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,

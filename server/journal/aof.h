@@ -83,9 +83,9 @@ struct aof_load_result {
 /* Whether there are files to load. Blocks. */
 bool aof_has_files(struct aof *aof);
 /* Loads base and increments as the manifest says. An appendonly.aof of a Redis before version 7 is
- * loaded, and then moved into the directory. An incomplete command at the end of the last file is cut off with
- * a log line (load_truncated); any other fault is an error that names the file, the offset and what
- * to do. Blocks. */
+ * loaded, and then moved into the directory. An incomplete command at the end of the last file is
+ * cut off with a log line (load_truncated); any other fault is an error that names the file, the
+ * offset and what to do. Blocks. */
 bool aof_load(struct aof *aof, const struct aof_loader *loader, struct aof_load_result *result,
     struct error *error);
 

@@ -529,9 +529,7 @@ static bool aof_load_old_file(struct aof *aof, const struct aof_loader *loader,
     aof_manifest_free(&manifest);
     if (!good || !aof_files_upgrade(&aof->files, error))
         return false;
-    log_write(LOG_NOTICE,
-        "Moved the append-only file %s, which has the format of Redis before 7.0, to the "
-        "directory %s",
+    log_write(LOG_NOTICE, "Moved the old-style (pre-7.0) append-only file %s to the directory %s",
         aof->files.filename, aof->files.dirname);
     return aof_files_read_once(&aof->files, &aof->manifest, error);
 }

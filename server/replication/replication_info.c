@@ -69,7 +69,7 @@ static void replication_info_add_link(struct buffer *out, const struct primary_t
          syncs = link.state == REPLICATION_SYNC;
     long long offset = (long long)replication_status().offset;
     if (link.state == REPLICATION_CONNECTED)
-        link.down_since_ms = clock_unix_ms(); /* in case it is leaving */
+        link.down_since_ms = clock_unix_ms(); /* printed only if is_leaving */
     buffer_printf(out, "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\n",
         target->host, target->port, up ? "up" : "down");
     buffer_printf(out, "master_last_io_seconds_ago:%lld\r\nmaster_sync_in_progress:%d\r\n",

@@ -37,8 +37,8 @@ void role_lead(void);
 bool role_try_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool role_try_lead(void);
-/* Whether the last role_try_follow() has returned false. The link is then still that to the previous
- * primary, although CLUSTER REPLICATE has been answered. Any thread. */
+/* Whether the last role_try_follow() has returned false. The node is then still connected to its
+ * previous primary, although CLUSTER REPLICATE has been answered. Any thread. */
 bool role_follow_is_pending(void);
 
 /* The current generation; costs one atomic load. It changes only while all turns are stopped: code
