@@ -46,8 +46,7 @@ static void plan_repair_note_origin(const struct repair *repair, int from)
     if (!repair->plan->merges && !model_node_is_slotd(repair->model->nodes[from]))
         plan_note(repair->plan,
             "if %s received these keys as a replica rather than in an interrupted move, they may "
-            "be "
-            "outdated, and moving them can bring back deleted keys",
+            "be outdated, and moving them can bring back deleted keys",
             finding_node_name(repair->model, from).text);
 }
 

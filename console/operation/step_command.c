@@ -105,8 +105,8 @@ static void step_command_fail_unkillable(struct operation *operation, int node)
     if (replica != MODEL_NOBODY)
         text_print(first, sizeof first,
             ". After a restart, its replicas could lose that data, too. So first promote a "
-            "replica, "
-            "which loses only the writes that it hasn't received: slotctl failover %s --force",
+            "replica, which loses only the writes that it hasn't received: slotctl failover %s "
+            "--force",
             finding_node_name(model, replica).text);
     step_end(operation, OPERATION_FAILED,
         "the script on %s has written data, so it can't be killed. Wait until it ends. If it never "

@@ -70,8 +70,8 @@ static void step_failover_on_old_primary(
     if (step_request_is_busy(error))
         step_end(operation, OPERATION_FAILED,
             "%s has taken over, but %s was running a script, whose writes were not replicated. "
-            "When "
-            "the script has ended, run SAVE on that node, copy its RDB file, and replace the node",
+            "When the script has ended, run SAVE on that node, copy its RDB file, and replace the "
+            "node",
             step_node_name(operation, step_current(operation)->node),
             step_node_name(operation, node));
     else
@@ -95,9 +95,8 @@ static void step_failover_on_pinged(
     if (step_request_is_busy(error))
         step_failover_fail(operation,
             "a script started just as the failover began, and the primary may crash when the "
-            "script "
-            "ends. Don't let the primary restart before its replica has taken over. Or run this "
-            "failover with --force now, which loses the script's writes");
+            "script ends. Don't let the primary restart before its replica has taken over. Or run "
+            "this failover with --force now, which loses the script's writes");
     else
         step_failover_order(operation);
 }

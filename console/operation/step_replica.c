@@ -75,8 +75,8 @@ static void step_replica_fail_idle(struct operation *operation, int node, int re
     if (replica != MODEL_NOBODY && model->nodes[replica]->slot_count > 0)
         text_print(text, sizeof text,
             "it has been promoted. If that happened before it had synchronized, the shard's keys "
-            "may "
-            "exist only in the files of the old primary. Copy those before you restart that node");
+            "may exist only in the files of the old primary. Copy those before you restart that "
+            "node");
     else if (former != MODEL_NOBODY && !model_node_is_lost(model->nodes[former]))
         text_print(text + len, sizeof text - len,
             ". It still has the keys of %s; to return it to that shard, run CLUSTER REPLICATE %s "
