@@ -383,6 +383,15 @@ static bool aof_load_has_rdb(const struct input *in)
            (memcmp(magic, "REDIS", 5) == 0 || memcmp(magic, "VALKEY", 6) == 0);
 }
 
+static bool aof_load_report_rdb(const struct input *in, struct error *error)
+{
+    struct error why = *error;
+    return error_set(error, "%s/%s: %.250s%s", in->files->dirname, in->name, why.text,
+        in->check == NULL ? ". The file was not changed. If it is damaged, restore it from a "
+                            "backup or a replica"
+                          : "");
+}
+
 static bool aof_load_contents(struct input *in, struct error *error)
 {
     const char *base = strstr(in->name, ".base.rdb");
@@ -391,7 +400,7 @@ static bool aof_load_contents(struct input *in, struct error *error)
     if (aof_load_has_rdb(in)) {
         int64_t len = in->loader->load_rdb(in->loader->context, in->fd, in->name, error);
         if (len < 0 || len > in->size)
-            return error_prefix(error, "%s/%s", in->files->dirname, in->name);
+            return aof_load_report_rdb(in, error);
         aof_load_seek(in, len);
     }
     bool good = aof_load_commands(in, error);

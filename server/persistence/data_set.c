@@ -473,10 +473,7 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
 {
     /* Keep expired keys: the commands after the base ran while these existed, and delete those
      * that expired */
-    int64_t bytes = data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
-    if (bytes < 0)
-        error_prefix(error, "%s", path);
-    return bytes;
+    return data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
 }
 
 /* The position comes from the increments. The base's position counts only if no write follows. */

@@ -258,7 +258,9 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
     bool ok = !*found ||
               data_set_read_rdb(path, is_replica ? EXPIRED_KEPT : EXPIRED_DELETED, false, error);
     if (!ok)
-        log_write(LOG_WARNING, "Terminating server after rdb file reading failure.");
+        log_write(LOG_WARNING,
+            "Terminating server after rdb file reading failure. The file was not "
+            "changed. If it is damaged, restore it from a backup or a replica.");
     free(path);
     return ok;
 }
