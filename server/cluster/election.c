@@ -288,9 +288,7 @@ void election_take_over(struct cluster *cluster)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
-    /* Keys that came from the old primary may be the only copy, as in an unfinished import. */
-    if (link.age < 0 || link.primary_lost_data)
-        ownership_mark_foreign_keys(cluster);
+    ownership_mark_foreign_keys(cluster, link.age >= 0 && !link.primary_lost_data);
     outgoing_pong_to_all_before(cluster, old);
     manual_failover_end(cluster);
 }

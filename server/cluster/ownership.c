@@ -23,8 +23,9 @@
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
  *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
  *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
- *     in other shards' slots of a replica that takes over without having synchronized with the
- *     primary, unless it is importing them.
+ *     in other shards' slots of a replica that takes over, unless it is importing them, if it
+ *     hasn't synchronized with the primary, or if the keys have stayed since the slot left the
+ *     shard: then it has missed their move.
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
@@ -66,6 +67,8 @@ void ownership_clear(struct cluster *cluster, unsigned slot)
     cluster_changed(cluster);
     if (owner != node_shard_primary(cluster->myself))
         return;
+    if (owner != cluster->myself)
+        slot_set_add(&slots->departed, slot);
     ownership_set_migrating(cluster, slot, NULL);
     effects_slot(&cluster->effects, slot);
 }
@@ -85,6 +88,7 @@ void ownership_assign(struct cluster *cluster, unsigned slot, struct cluster_nod
     cluster_changed(cluster);
     if (owner != node_shard_primary(cluster->myself))
         return;
+    slot_set_remove(&slots->departed, slot);
     ownership_set_importing(cluster, slot, NULL);
     ownership_set_leftover(cluster, slot, false);
     effects_slot(&cluster->effects, slot);
@@ -144,11 +148,12 @@ void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_left
     cluster_changed_saved(cluster);
 }
 
-void ownership_mark_foreign_keys(struct cluster *cluster)
+void ownership_mark_foreign_keys(struct cluster *cluster, bool was_in_sync)
 {
     const struct ownership *slots = &cluster->slots;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slots->owner[slot] != cluster->myself && slots->importing_from[slot] == NULL &&
+        if ((!was_in_sync || slot_set_has(&slots->departed, slot)) &&
+            slots->owner[slot] != cluster->myself && slots->importing_from[slot] == NULL &&
             cluster->host.count_keys(cluster->host.context, slot) > 0)
             ownership_set_leftover(cluster, slot, true);
 }
@@ -575,8 +580,22 @@ static void ownership_drop_empty_leftovers(struct cluster *cluster)
             ownership_set_leftover(cluster, slot, false);
 }
 
+/* Keys that arrive later belong to an import. */
+static void ownership_drop_empty_departed(struct cluster *cluster)
+{
+    struct ownership *slots = &cluster->slots;
+    if (slot_set_is_empty(&slots->departed))
+        return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(&slots->departed, slot) &&
+            (node_is_primary(cluster->myself) || slots->importing_from[slot] != NULL ||
+                cluster->host.count_keys(cluster->host.context, slot) == 0))
+            slot_set_remove(&slots->departed, slot);
+}
+
 void ownership_tick(struct cluster *cluster)
 {
+    ownership_drop_empty_departed(cluster);
     ownership_resume_defense(cluster);
     ownership_drop_empty_leftovers(cluster);
     if (slot_set_is_empty(&cluster->slots.uncounted))

@@ -19,6 +19,7 @@ struct ownership {
     struct slot_set unclaimed; /* slots that their owner no longer claims in its messages */
     struct slot_set uncounted; /* slots that may have keys here: see ownership_tick() */
     struct slot_set leftovers; /* whose keys here may be outdated: see ownership.c */
+    struct slot_set departed;  /* slots that have left this replica's shard, but have keys here */
     uint64_t rival_epoch;      /* see ownership_resume_defense(); 0: none */
     unsigned assigned;         /* slots with an owner */
     unsigned moves;            /* slots that are migrating or importing */
@@ -36,9 +37,10 @@ void ownership_get_claims(
 void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct cluster_node *to);
 void ownership_set_importing(struct cluster *cluster, unsigned slot, struct cluster_node *from);
 void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_leftover);
-/* Marks the slots as leftovers in which this node has keys, but which it neither owns nor
- * imports. */
-void ownership_mark_foreign_keys(struct cluster *cluster);
+/* After a takeover, marks the slots as leftovers in which this node has keys, but which it neither
+ * owns nor imports. If it had synchronized with the old primary, only departed slots are marked:
+ * other keys may be the only copy, as in an unfinished import. */
+void ownership_mark_foreign_keys(struct cluster *cluster, bool was_in_sync);
 void ownership_end_all_moves(struct cluster *cluster); /* and forgets all leftovers */
 
 /* The node is about to be forgotten: its slots lose their owner, moves from and to it end. */

@@ -1149,6 +1149,27 @@ Test(cluster_state, keys_in_other_slots_are_leftovers_after_a_takeover_without_a
     }
 }
 
+/* If the replica has deleted the keys since, those that it has now are from an import. */
+Test(cluster_state, keys_of_a_move_that_a_replica_has_missed_are_leftovers_after_its_takeover)
+{
+    enum { MISSED = 0, RETURNING = 1 };
+    struct sim *sim = sim_create_formed(4, 3, 16);
+    sim_cut(sim, 0, 3, true);
+    for (unsigned slot = MISSED; slot <= RETURNING; slot++) {
+        sim_set_keys(sim, 3, slot, slot == MISSED);
+        cr_assert(sim_set_slot(sim, 1, slot, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+        cr_assert(sim_set_slot(sim, 1, slot, CLUSTER_SETSLOT_NODE, 1, NULL));
+    }
+    sim_run(sim, TIMEOUT);
+    sim_set_keys(sim, 3, RETURNING, true);
+    sim_kill(sim, 0);
+    take_over(sim, 3);
+    const struct slot_set *leftovers = &sim_cluster(sim, 3)->slots.leftovers;
+    cr_expect(slot_set_has(leftovers, MISSED));
+    cr_expect_eq(slot_set_count(leftovers), 1);
+    sim_free(sim);
+}
+
 /* Node 0 hears of the failover from the other primaries, and waits for the shard ID of node 3. */
 Test(cluster_state, a_restart_during_the_wait_for_the_successor_does_no_harm)
 {
