@@ -4,7 +4,6 @@
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
-#include "console/model/open_slots.h"
 #include "console/model/slot_load.h"
 #include <stdlib.h>
 
@@ -71,16 +70,16 @@ void cli_count_keys_at_risk(struct cli *cli)
         cli_count_keys_elsewhere(cli);
 }
 
-void cli_count_hidden_keys(struct cli *cli)
+void cli_count_keys_of_targets(struct cli *cli, int target)
 {
     struct model *model = cli->model;
     int *nodes = memory_alloc(model->node_count * sizeof *nodes);
     size_t count = 0;
     bool done = false;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
-            (model_node_may_hide_keys(model->nodes[i]) ||
-                open_slots_was_replica_elsewhere(model, i)))
+        if ((target == MODEL_NOBODY || target == i) && !model->nodes[i]->replica &&
+            !model_node_is_lost(model->nodes[i]) &&
+            (model->nodes[i]->figures.keys > 0 || model_node_may_hide_keys(model->nodes[i])))
             nodes[count++] = i;
     if (count > 0)
         cli_count_finish(

@@ -11,9 +11,9 @@ bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes);
 bool cli_count_keys_elsewhere(struct cli *cli);
 /* Does both for all slots, if any node would delete such keys in a restart or failover. */
 void cli_count_keys_at_risk(struct cli *cli);
-/* Counts the keys that a move to a primary could make visible: see model_node_may_hide_keys and
- * open_slots_was_replica_elsewhere. */
-void cli_count_hidden_keys(struct cli *cli);
+/* Counts the keys that a move to this node could make visible, because they are in slots that it
+ * doesn't own. MODEL_NOBODY stands for all primaries. */
+void cli_count_keys_of_targets(struct cli *cli, int target);
 /* Before a forced failover in the node's shard, counts the keys of other shards that Valkey would
  * delete: on the primary or on its replicas, see guard_can_move_strays. */
 void cli_count_keys_of_successors(struct cli *cli, int node);

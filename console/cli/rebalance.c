@@ -40,7 +40,7 @@ static bool rebalance_plan(struct rebalance *rebalance, struct plan *plan, struc
         cli->error[0] = '\0';
         return error_set(error, "the load could not be measured: the nodes don't answer");
     }
-    cli_count_hidden_keys(cli);
+    cli_count_keys_of_targets(cli, MODEL_NOBODY);
     if (!plan_rebalance(cli->model, rebalance->request, plan, error))
         return false;
     if (rebalance->accepts_loss)

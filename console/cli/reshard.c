@@ -85,7 +85,6 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = cli_model_for_moves(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
-    cli_count_hidden_keys(cli);
     struct slot_set ranges = { { 0 } };
     struct plan_reshard_request request = { 0 };
     int *sources = memory_alloc(model->node_count * sizeof *sources);
@@ -93,6 +92,7 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     if (reshard_read(cli, arguments->values, model, &request, &ranges, sources)) {
         struct plan plan;
         struct error error;
+        cli_count_keys_of_targets(cli, request.to);
         reshard_count_open_slots(cli);
         bool possible = plan_reshard(model, &request, &plan, &error);
         if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)

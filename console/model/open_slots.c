@@ -45,15 +45,6 @@ bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot)
                open_slots_has_followed(model->nodes[node], model->nodes[owner]));
 }
 
-bool open_slots_was_replica_elsewhere(const struct model *model, int node)
-{
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->slot_count > 0 &&
-            open_slots_has_followed(model->nodes[node], model->nodes[i]))
-            return true;
-    return false;
-}
-
 /* The primary that the node's shard has now. */
 static int open_slots_primary_of(const struct model *model, int index)
 {

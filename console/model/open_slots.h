@@ -20,8 +20,6 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot);
 /* Whether the keys that the node has in a slot that it doesn't own may be outdated: the node reports
  * them as leftovers, or it was a replica in the owner's shard before it became a primary. */
 bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot);
-/* Whether this primary was once a replica in another shard that still has slots. */
-bool open_slots_was_replica_elsewhere(const struct model *model, int node);
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */
 int open_slots_target(const struct model *model, unsigned slot);

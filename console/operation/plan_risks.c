@@ -314,14 +314,14 @@ bool plan_risks_check_leftovers(
     return true;
 }
 
-static bool plan_risks_has_old_copy(
+/* Whatever their origin, nothing shows that such keys haven't been deleted at the owner since. */
+static bool plan_risks_has_strays(
     const struct model *model, int index, const struct slot_set *slots)
 {
     const struct model_node *node = model->nodes[index];
     for (size_t k = 0; k < node->stray_count; k++) {
         unsigned slot = node->strays[k].slot;
-        if (slot_set_has(slots, slot) && !open_slots_has(model, slot) &&
-            open_slots_has_old_copy(model, index, slot))
+        if (slot_set_has(slots, slot) && !open_slots_has(model, slot))
             return true;
     }
     return slot_set_overlaps(slots, &node->leftovers);
@@ -357,11 +357,11 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             plan_free(plan);
             return false;
         }
-        if (!move.step->resumed && plan_risks_has_old_copy(model, to, move.step->slots)) {
+        if (!move.step->resumed && plan_risks_has_strays(model, to, move.step->slots)) {
             plan_free(plan);
             return error_set(error,
-                "%s has a copy of some of these slots that may be outdated; slotctl check shows "
-                "how to merge or discard it",
+                "%s already has keys in some of these slots. They may be outdated, and would "
+                "become visible: run slotctl check, and merge or discard them first",
                 finding_node_name(model, to).text);
         }
         if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {

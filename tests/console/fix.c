@@ -77,6 +77,10 @@ static void keys_left_behind_go_to_the_owner(void)
     leave_key(other, owner, "{a}:left", "value");
     leave_key(other, owner, "{a}:same", "value");
     expect_found(port, "keys-elsewhere", "warning", "2 keys in slot 15495, which it doesn't own");
+    cr_expect_eq(slotctl("-p %d --move-method keys reshard --to %d --range 15495 --yes", port,
+                     node_port(other)),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("would become visible"), "%s", slotctl_output);
     node_expect(owner, "OK", "CONFIG SET maxmemory 1 maxmemory-policy noeviction");
     cr_expect_eq(slotctl("-p %d fix keys-elsewhere --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("OOM"), "%s", slotctl_output);
