@@ -7,6 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Follows the node's own error, which suggests that command. */
+static const char exec_unkillable_warning[] =
+    " Warning: SHUTDOWN NOSAVE loses all data that the node hasn't saved, and after a restart, its "
+    "replicas could lose that data, too. Before you stop a primary, promote a replica with slotctl "
+    "failover REPLICA --force.";
+
 static int exec_confirm(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct cli_node node = { .address = cli->options.seed };
@@ -66,7 +72,8 @@ static int exec_run(struct cli *cli, const struct cli_arguments *arguments)
     cli_set(cli, "node", json_string(where));
     cli_set(cli, "reply", cli_reply_to_json(reply));
     if (reply_is_error(reply))
-        code = cli_fail(cli, CLI_PROBLEM, "%s: %s", where, reply->str);
+        code = cli_fail(cli, CLI_PROBLEM, "%s: %s%s", where, reply->str,
+            reply_error_is(reply, "UNKILLABLE") ? exec_unkillable_warning : "");
     else
         cli_print_reply(cli, reply);
     freeReplyObject(reply);

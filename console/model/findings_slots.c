@@ -250,7 +250,8 @@ static void findings_advise_on_script(struct finding *finding, const struct mode
         finding_set_kill(finding, model, node);
         return;
     }
-    finding_advise(finding, "run %s exec %s", finding_command(model, node).text, kill);
+    finding_advise(finding, "run %s exec %s. If the script can't be killed and never ends, %s",
+        finding_command(model, node).text, kill, recovery_advise_on_unkillable(model, index).text);
     recovery_backup_advise_first(finding, model, index);
 }
 

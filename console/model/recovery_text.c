@@ -630,3 +630,20 @@ void recovery_advise(const struct model *model, int primary, const struct recove
             recovery_describe_start(model, primary).text,
             recovery_describe_copy(model, primary, recovery).text, command);
 }
+
+struct finding_text recovery_advise_on_unkillable(const struct model *model, int index)
+{
+    struct finding_text text;
+    size_t len = text_print(text.text, sizeof text.text,
+        "only SHUTDOWN NOSAVE stops it, but the node then loses all data that it hasn't saved");
+    if (index == MODEL_NOBODY || model->nodes[index]->replica)
+        return text;
+    struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
+    if (recovery.copy != RECOVERY_NO_COPY)
+        text_print(text.text + len, sizeof text.text - len,
+            ". After a restart, its replicas could lose that data, too. So first promote a "
+            "replica, which loses only the writes that it hasn't received: slotctl failover %s "
+            "--force",
+            finding_node_name(model, recovery.replica).text);
+    return text;
+}

@@ -40,6 +40,8 @@ void recovery_advise(const struct model *model, int primary, const struct recove
  * none is needed. */
 struct recovery_backup recovery_advise_on_siblings(
     const struct model *model, int primary, int replica);
+/* How to stop a script that can't be killed and never ends, and what to do before. */
+struct finding_text recovery_advise_on_unkillable(const struct model *model, int index);
 /* Sets the advice for a node without slots that accepts connections, but doesn't answer. */
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index);
 /* For a lost primary whose shard depends on a node that hangs, which may be that primary. */

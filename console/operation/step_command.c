@@ -3,7 +3,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
-#include "console/model/recovery.h"
+#include "console/model/recovery_text.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 
@@ -95,24 +95,12 @@ void step_command_save(struct operation *operation)
 /* The node's own error suggests SHUTDOWN NOSAVE, without saying what that can lose. */
 static void step_command_fail_unkillable(struct operation *operation, int node)
 {
-    const struct model *model = operation->options.model;
-    int index = step_node_index(operation, node), replica = MODEL_NOBODY;
-    if (index != MODEL_NOBODY && !model->nodes[index]->replica) {
-        struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
-        replica = recovery.copy != RECOVERY_NO_COPY ? recovery.replica : MODEL_NOBODY;
-    }
-    char first[300] = "";
-    if (replica != MODEL_NOBODY)
-        text_print(first, sizeof first,
-            ". After a restart, its replicas could lose that data, too. So first promote a "
-            "replica, which loses only the writes that it hasn't received: slotctl failover %s "
-            "--force",
-            finding_node_name(model, replica).text);
     step_end(operation, OPERATION_FAILED,
         "the script on %s has written data, so it can't be killed. Wait until it ends. If it never "
-        "does, only SHUTDOWN NOSAVE stops it, but the node then loses all data that it hasn't "
-        "saved%s",
-        step_node_name(operation, node), first);
+        "does, %s",
+        step_node_name(operation, node),
+        recovery_advise_on_unkillable(operation->options.model, step_node_index(operation, node))
+            .text);
 }
 
 static void step_command_on_answer(
