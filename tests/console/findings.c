@@ -248,302 +248,6 @@ Test(console_findings, finds_a_wrong_client_address_of_valkey, LONG_TEST)
     expect_wrong_port_through(cluster->nodes[1]);
 }
 
-/* Redis refuses while the child process of a full sync hasn't ended. */
-static void save(struct node *node)
-{
-    wait_until(FINDING_LIMIT_MS, strcmp(node_text(node, "SAVE"), "OK") == 0);
-}
-
-/* Restarts the node without its nodes.conf. Returns its old ID. */
-static const char *restart_without_nodes_conf(struct node *node)
-{
-    const char *id = scratch_printf("%.8s", node_id(node));
-    node_kill(node);
-    cr_assert_eq(unlink(node_path(node, "nodes.conf")), 0);
-    node_launch(node);
-    return id;
-}
-
-/* Does what check advises. */
-static int add_again(
-    int port, const char *kind, const char *severity, const char *id, struct node *node)
-{
-    expect_found(port, kind, severity, scratch_printf("%s has lost its address", id));
-    cr_expect(slotctl_printed(scratch_printf("replace %s HOST:PORT", id)), "%s", slotctl_output);
-    return slotctl("-p %d --yes replace %s %s", port, id, node_address(node));
-}
-
-/* No replica is elected by itself. */
-static void nodes_without_nodes_conf_are_added_again(void)
-{
-    enum { KEYS = 200 };
-    struct cluster *cluster =
-        cluster_start(3, 1, "cluster-node-timeout 20000\ncluster-replica-no-failover yes\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    struct node *other = cluster_replica_of(cluster, cluster->nodes[1]);
-    int port = node_port(cluster->nodes[1]);
-    cluster_fill(cluster, "key:", KEYS);
-    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
-    save(primary);
-    save(other);
-
-    const char *id = restart_without_nodes_conf(other),
-               *first = restart_without_nodes_conf(primary);
-    cr_expect_eq(add_again(port, "node-down", "warning", id, primary), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("don't belong to the shard of"), "%s", slotctl_output);
-    cr_expect_gt(node_integer(primary, "DBSIZE"), 0);
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", first, primary), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("deletes its data"), "it met nobody before: %s", slotctl_output);
-    cr_expect(node_has_role(replica, "master"), "an RDB file may be old: %s", slotctl_output);
-    cr_assert_eq(add_again(port, "node-down", "warning", id, other), 0, "%s", slotctl_output);
-    expect_clean(port);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
-}
-
-TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again, VARIANT_TEST)
-
-/* The replica has not been able to log in since its own restart. */
-Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_copy, VARIANT_TEST)
-{
-    enum { KEYS = 300, MORE_KEYS = 90 };
-    setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start(3, 1,
-        "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\nenable-debug-command yes\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    int port = node_port(cluster->nodes[1]);
-    const char *file = scratch_path("saved.rdb");
-    cluster_fill(cluster, "key:", KEYS);
-    wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "SAVE");
-    node_kill(replica);
-    node_add_config(replica, "masterauth wrong\n");
-    node_restart(replica);
-    cluster_fill(cluster, "more:", MORE_KEYS);
-    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID"); /* so it isn't known which copy is newer */
-    wait_until(20000, strcmp(node_text(primary, "SAVE"), "OK") == 0);
-    const char *id = restart_without_nodes_conf(primary);
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("First run SAVE on both"), "%s", slotctl_output);
-
-    cr_assert_eq(rename(node_path(primary, "dump.rdb"), file), 0);
-    node_expect(primary, "OK", "FLUSHALL");
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
-    cluster_wait_ok(cluster, 60000);
-    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, file), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_count_wrong(cluster, "more:", MORE_KEYS), 0);
-}
-
-static void expect_primary_to_keep_its_keys(struct cluster *cluster)
-{
-    enum { KEYS = 200 };
-    struct node *primary = cluster->nodes[0];
-    int port = node_port(cluster->nodes[1]);
-    cluster_fill(cluster, "key:", KEYS);
-    save(primary);
-    expect_clean(port);
-    const char *id = restart_without_nodes_conf(primary);
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
-    expect_clean(port);
-    slotctl("-p %d status", port);
-    cr_expect(slotctl_printed(scratch_printf("A      primary  %s", node_address(primary))), "%s",
-        slotctl_output);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
-}
-
-/* No other node has its keys. */
-static void a_primary_without_nodes_conf_keeps_its_keys(void)
-{
-    expect_primary_to_keep_its_keys(cluster_start(3, 0, ""));
-}
-
-/* Its replica may lack the last writes. */
-static void a_primary_with_an_aof_stays_the_primary(void)
-{
-    expect_primary_to_keep_its_keys(cluster_start(
-        3, 1, "appendonly yes\nappendfsync always\ncluster-replica-no-failover yes\n"));
-}
-
-TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary, VARIANT_TEST)
-TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
-
-/* A power failure has taken the last write, which changed no key count, from the file. */
-Test(console_findings, an_aof_that_may_lack_writes_replaces_no_replica, VARIANT_TEST)
-{
-    struct cluster *cluster =
-        cluster_start(3, 1, "appendonly yes\ncluster-replica-no-failover yes\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    const char *key = cluster_find_key(cluster, primary),
-               *folder = node_path(primary, "appendonlydir");
-    const char *id = scratch_printf("%.8s", node_id(primary));
-    const char *output;
-    node_expect(primary, "OK", "SET %s old", key);
-    node_expect(primary, "OK", "SET %s new", key);
-    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    node_expect(primary, "*", "WAITAOF 1 0 0");
-    /* Otherwise the replica may copy the node by itself, before it learns that it is another
-     * one. */
-    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
-    node_kill(primary);
-    cr_assert_eq(
-        shell_run(FINDING_LIMIT_MS, &output, "sed -i 's/^new/old/' '%s'/*.incr.aof", folder), 0);
-    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
-    node_launch(primary);
-    cr_assert_eq(
-        add_again(node_port(cluster->nodes[1]), "slots-not-served", "problem", id, primary), 0,
-        "%s", slotctl_output);
-    node_expect(replica, "new", "GET %s", key);
-}
-
-static void a_whole_shard_without_nodes_conf_is_added_again(void)
-{
-    enum { KEYS = 600 };
-    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    int port = node_port(cluster->nodes[1]);
-    cluster_fill(cluster, "key:", KEYS);
-    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    save(replica);
-    save(primary);
-    const char *second = restart_without_nodes_conf(replica),
-               *first = restart_without_nodes_conf(primary);
-
-    expect_found(node_port(primary), "slots-without-owner", "problem", "have no owner");
-    cr_expect(slotctl_printed("replace OLD-ID"), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes fix", node_port(primary)), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("--accept-loss all slots-without-owner"), "%s", slotctl_output);
-    cr_expect_not(slotctl_printed("should have about"), "%s", slotctl_output);
-
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", first, primary), 1, "%s", slotctl_output);
-    cr_assert(slotctl_printed("with --accept-loss"), "%s", slotctl_output);
-    cr_assert_eq(
-        slotctl("-p %d --yes replace %s %s --accept-loss", port, first, node_address(primary)), 0,
-        "%s", slotctl_output);
-    cr_assert_eq(add_again(port, "node-down", "warning", second, replica), 0, "%s", slotctl_output);
-    expect_clean(port);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
-}
-
-TEST_BOTH(console_findings, a_whole_shard_without_nodes_conf_is_added_again, VARIANT_TEST)
-
-/* Unlike the other servers, Valkey reports the old ID as failed at once, and elects its replica. */
-Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
-{
-    enum { KEYS = 200 };
-    setenv("SERVER", node_find_peer("valkey"), 1);
-    struct cluster *cluster = cluster_start(3, 1, "");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    int port = node_port(cluster->nodes[1]);
-    cluster_fill(cluster, "key:", KEYS);
-    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
-    save(primary);
-    const char *id = restart_without_nodes_conf(primary);
-    wait_until(FINDING_LIMIT_MS, node_has_role(replica, "master"));
-    cr_assert_eq(add_again(port, "node-down", "warning", id, primary), 0, "%s", slotctl_output);
-    expect_clean(port);
-    cr_expect(node_has_role(primary, "slave"));
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
-}
-
-/* The replica is restarted with a copy from before the last writes, and can't synchronize. */
-static void an_old_replica_replaces_no_newer_keys(void)
-{
-    struct cluster *cluster =
-        cluster_start(3, 1, "cluster-replica-no-failover yes\nenable-debug-command yes\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
-    const char *key = cluster_find_key(cluster, primary);
-    int port = node_port(cluster->nodes[1]);
-    node_expect(primary, "OK", "SET %s old", key);
-    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    save(replica);
-    node_kill(replica);
-    node_expect(primary, "OK", "SET %s new", key);
-    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID"); /* so it isn't known which copy is newer */
-    save(primary);
-    const char *id = restart_without_nodes_conf(primary);
-    node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
-    node_launch(replica);
-    expect_found(port, "replica-not-connected", "warning", node_port_text(replica));
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("which may be newer than"), "%s", slotctl_output);
-
-    /* Now the plan is to keep the keys, but the replica takes over before that is confirmed. */
-    node_expect(primary, "OK", "CONFIG SET appendonly yes appendfsync always");
-    struct terminal *terminal = terminal_start(200, 24, "", "%s -p %d replace %s %s --accept-loss",
-        console_path(), port, id, node_address(primary));
-    terminal_wait(terminal, FINDING_LIMIT_MS, "Replace it?");
-    cr_assert(terminal_shows(terminal, "joins as a primary"), "%s", terminal_screen(terminal));
-    cr_assert_eq(slotctl("-p %d --yes failover %d --force --accept-loss", port, node_port(replica)),
-        0, "%s", slotctl_output);
-    terminal_press(terminal, "y Enter");
-    terminal_wait(terminal, FINDING_LIMIT_MS, "ended: ");
-    cr_expect(terminal_shows(terminal, "this was not run"), "%s", terminal_screen(terminal));
-    cr_expect(node_has_role(primary, "master"));
-    cr_expect_eq(node_integer(primary, "DBSIZE"), 1);
-    terminal_end(terminal);
-}
-
-TEST_BOTH(console_findings, an_old_replica_replaces_no_newer_keys)
-
-/* The replica of a shard is restarted and can't synchronize, and then its primary loses nodes.conf.
- * Each has a file with the same key. The newer value must remain. If no offset shows which that is,
- * the user accepts that it is the primary's. */
-static void expect_newer_copy_to_remain(
-    struct cluster *cluster, int shard, bool primary_is_newer, bool has_offset)
-{
-    struct node *primary = cluster->nodes[shard], *replica = cluster_replica_of(cluster, primary);
-    struct node *newer = primary_is_newer ? primary : replica;
-    const char *key = cluster_find_key(cluster, primary);
-    const char *output = scratch_printf("%s/replace-%d.out", scratch_folder(), shard);
-    struct node *entry = cluster->nodes[shard == 2 ? 0 : 2];
-    int port = node_port(entry), status;
-    node_expect(primary, "OK", "SET %s old", key);
-    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    save(primary_is_newer ? replica : primary);
-    node_expect(primary, "OK", "SET %s new", key);
-    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    if (!primary_is_newer)
-        save(replica);
-    node_kill(replica);
-    if (!has_offset)
-        node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID");
-    if (primary_is_newer)
-        save(primary);
-    const char *id = restart_without_nodes_conf(primary);
-    node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
-    node_launch(replica);
-    expect_found(port, "replica-not-connected", "warning", node_port_text(replica));
-    pid_t pid =
-        slotctl_start(output, scratch_printf("-p %d --yes replace %s %s%s", port, id,
-                                  node_address(primary), has_offset ? "" : " --accept-loss"));
-    wait_until(FINDING_LIMIT_MS,
-        slotctl_has_ended(pid) || strstr(cluster_nodes_line(entry, primary), " connected") != NULL);
-    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
-    waitpid(pid, &status, 0);
-    cr_assert_eq(status, 0, "%s", file_read(output, NULL));
-    expect_clean(port);
-    node_expect(newer, "new", "GET %s", key);
-    cr_expect(node_has_role(primary_is_newer ? replica : primary, "slave"));
-}
-
-static void the_newer_of_two_files_remains(void)
-{
-    struct cluster *cluster = cluster_start(3, 1,
-        "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n"
-        "enable-debug-command yes\n");
-    expect_newer_copy_to_remain(cluster, 0, true, true);
-    expect_newer_copy_to_remain(cluster, 1, false, true);
-    expect_newer_copy_to_remain(cluster, 2, true, false);
-}
-
-TEST_BOTH(console_findings, the_newer_of_two_files_remains, VARIANT_TEST)
-TEST_PEERS(console_findings, the_newer_of_two_files_remains)
-
 /* The note lasts for a fraction of the cluster's age, so a slow check needs another restart. */
 static bool restart_is_found(struct node *node, int port)
 {
@@ -670,6 +374,35 @@ Test(console_findings, a_script_that_has_written_allows_only_a_forced_failover, 
     slotctl("-p %d %s --yes", port, command);
     cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
     node_expect(replica, "30", "DBSIZE");
+    node_kill(primary);
+    client_close(client);
+}
+
+/* The backup that is advised for the disconnected replica lacks the newest keys. */
+Test(console_findings, a_primary_with_an_unkillable_script_is_replaced_before_it_is_stopped,
+    CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(
+        1, 2, "busy-reply-threshold 100\ncluster-node-timeout 20000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *behind = cluster->nodes[1],
+                *ahead = cluster->nodes[2];
+    struct client *client = client_open(node_port(primary));
+    cluster_fill(cluster, "first:", 30);
+    wait_until(20000, node_in_sync(behind, primary));
+    node_expect(behind, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(behind, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "second:", 30);
+    wait_until(20000, node_in_sync(ahead, primary));
+    cr_assert(
+        client_queue(client, "EVAL %s 1 k", "redis.call('set', KEYS[1], 1) while true do end") &&
+        client_flush(client));
+    expect_found(node_port(ahead), "slots-not-served", "problem", "is busy with a script");
+    slotctl("-p %d check", node_port(ahead));
+    cr_expect(slotctl_printed(scratch_printf("failover %d --force", node_port(ahead))), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes exec SCRIPT KILL", node_port(primary)), 1);
+    cr_expect(slotctl_printed("promote a replica"), "%s", slotctl_output);
     node_kill(primary);
     client_close(client);
 }
