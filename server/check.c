@@ -221,7 +221,7 @@ static bool check_aof_part(const struct aof_files *files, const char *name, bool
     if (!last)
         return error_set(error,
             "--fix cannot repair this, because the commands in later files depend on those that it "
-            "would remove. Restore the file from a backup or a replica.");
+            "would remove. Promote a replica, or restore all files from one backup.");
     int fd = openat(files->fd, name, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return aof_files_error(files, name, "cannot open the file", error);

@@ -60,8 +60,8 @@ static bool aof_load_can_truncate(const struct input *in)
     return in->valid > 0 || strstr(in->name, ".incr.") != NULL;
 }
 
-/* Adds the repair to an error that ends with "a replica". It names the offset, because
- * slotd-check-aof doesn't know which commands this server has accepted. */
+/* Adds the repair to an error. It names the offset, because slotd-check-aof doesn't know which
+ * commands this server has accepted. */
 static bool aof_load_advise_fix(const struct input *in, struct error *error)
 {
     enum { TEXT = 120 }; /* the advice without the path */
@@ -71,7 +71,7 @@ static bool aof_load_advise_fix(const struct input *in, struct error *error)
         in->files->fd == in->files->dir_fd ? "" : ".manifest");
     if (in->last && aof_load_can_truncate(in))
         error_set(error,
-            "%.*s. If there is none, slotd-check-aof --fix --at %lld %s removes the remaining %lld "
+            "%.*s. As a last resort, slotd-check-aof --fix --at %lld %s removes the remaining %lld "
             "bytes",
             (int)sizeof error->text - TEXT, fault.text, (long long)in->valid,
             strlen(fault.text) + len + TEXT <= sizeof error->text ? path : "MANIFEST",
@@ -90,9 +90,8 @@ static bool aof_load_report_fault(
             (long long)in->offset, what);
     }
     error_set(error,
-        "%s reading the append only file %s/%s at offset %lld: %s. The file was not changed. "
-        "Restore it from a backup or a replica",
-        fault, files->dirname, in->name, (long long)in->offset, what);
+        "%s reading the append only file %s/%s at offset %lld: %s. The file was not changed", fault,
+        files->dirname, in->name, (long long)in->offset, what);
     return aof_load_advise_fix(in, error);
 }
 
@@ -108,8 +107,7 @@ static bool aof_load_report_rejected(const struct input *in, int64_t at, struct 
     }
     error_set(error,
         "cannot load %s/%s at offset %lld: %.120s. The file was not changed. If the command is "
-        "intact, use the server and settings that wrote it. Otherwise restore the file from a "
-        "backup or a replica",
+        "intact, use the server and settings that wrote it",
         in->files->dirname, in->name, (long long)at, why.text);
     return aof_load_advise_fix(in, error);
 }
@@ -383,15 +381,6 @@ static bool aof_load_has_rdb(const struct input *in)
            (memcmp(magic, "REDIS", 5) == 0 || memcmp(magic, "VALKEY", 6) == 0);
 }
 
-static bool aof_load_report_rdb(const struct input *in, struct error *error)
-{
-    struct error why = *error;
-    return error_set(error, "%s/%s: %.250s%s", in->files->dirname, in->name, why.text,
-        in->check == NULL ? ". The file was not changed. If it is damaged, restore it from a "
-                            "backup or a replica"
-                          : "");
-}
-
 static bool aof_load_contents(struct input *in, struct error *error)
 {
     const char *base = strstr(in->name, ".base.rdb");
@@ -400,7 +389,7 @@ static bool aof_load_contents(struct input *in, struct error *error)
     if (aof_load_has_rdb(in)) {
         int64_t len = in->loader->load_rdb(in->loader->context, in->fd, in->name, error);
         if (len < 0 || len > in->size)
-            return aof_load_report_rdb(in, error);
+            return error_prefix(error, "%s/%s", in->files->dirname, in->name);
         aof_load_seek(in, len);
     }
     bool good = aof_load_commands(in, error);

@@ -258,9 +258,7 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
     bool ok = !*found ||
               data_set_read_rdb(path, is_replica ? EXPIRED_KEPT : EXPIRED_DELETED, false, error);
     if (!ok)
-        log_write(LOG_WARNING,
-            "Terminating server after rdb file reading failure. The file was not "
-            "changed. If it is damaged, restore it from a backup or a replica.");
+        log_write(LOG_WARNING, "Terminating server after rdb file reading failure.");
     free(path);
     return ok;
 }
@@ -292,6 +290,18 @@ static void persistence_keep_newer_dump(void)
     free(path);
 }
 
+/* A primary that starts with older data can make its replicas delete theirs. And a base fits only
+ * its own increments. */
+static void persistence_log_recovery(void)
+{
+    log_write(LOG_WARNING,
+        "The data could not be loaded. If a file is damaged and another node has the data, first "
+        "make sure that the other node is the primary. Then move this node's RDB and append-only "
+        "files aside, and let it synchronize as a replica. If no node has the data, keep a copy of "
+        "the files, and repair them or restore all data files from one backup. Never combine "
+        "append-only files from different nodes or backups");
+}
+
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A
  * redis-server would then start empty, and replace that file with an empty one. */
 bool persistence_load(bool is_replica, struct error *error)
@@ -303,6 +313,8 @@ bool persistence_load(bool is_replica, struct error *error)
         ok = persistence_load_dump(is_replica, &has_dump, error);
     else if (ok)
         persistence_keep_newer_dump();
+    if (!ok)
+        persistence_log_recovery();
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
     int64_t offset = data_set_count_keys() > 0 ? data_set_synced_offset() : data_set_aof_offset();
     if (ok && has_aof && offset > journal_offset(journal))

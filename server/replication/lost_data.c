@@ -328,8 +328,10 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
     if (!has_data || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
-        /* The files may be a backup from before a FLUSHALL that the primary has executed. */
-        bool may_be_backup = !processes->followed[0] && lost_data_is_clearly_less(answer.keys);
+        /* This node's files may be a backup from before a FLUSHALL that the primary has executed.
+         * Or the base of the primary's append-only file was replaced, which offsets don't show. */
+        bool may_be_backup = (!processes->followed[0] || answer.has_restarted) &&
+                             lost_data_is_clearly_less(answer.keys);
         return (has_keys || libraries_count() > 0) &&
                        (may_be_backup || !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE

@@ -210,7 +210,7 @@ Test(persistence, aof_with_a_base_of_a_newer_version_is_refused)
     file_write(path, "VALKEY099\xff", 10);
     const char *log = node_expect_refusal(node, NULL);
     cr_expect_not_null(strstr(log, "unsupported RDB version VALKEY099"), "%s", log);
-    cr_expect_not_null(strstr(log, "restore it from a backup"), "%s", log);
+    cr_expect_not_null(strstr(log, "restore all data files from one backup"), "%s", log);
     cr_expect_null(strstr(log, "--fix"), "%s", log);
 }
 

@@ -451,3 +451,24 @@ Test(last_copy_files, rdb_file_names_a_shard_that_is_learned_late, CASE_TEST)
 {
     learn_the_shard_late("save 3600 1\n", "dump.rdb");
 }
+
+/* The increments still name the right offsets. */
+Test(last_copy_files, replica_saves_its_data_if_the_base_of_its_primary_was_replaced, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *folder = node_path(primary, "appendonlydir");
+    cr_assert_eq(shell_run(5000, NULL, "cd %s && cp *.base.rdb ../empty", folder), 0);
+    cluster_fill(cluster, "k", KEYS);
+    node_text(primary, "BGREWRITEAOF");
+    wait_until(20000, node_info_is(primary, "aof_rewrite_in_progress", "0") &&
+                          node_info_number(primary, "aof_base_size") > KEYS);
+    node_expect(primary, "OK", "SET last v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_stop(primary);
+    cr_assert_eq(shell_run(5000, NULL, "cd %s && cp ../empty *.base.rdb", folder), 0);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(replica, "DBSIZE"), "1") == 0);
+    cr_expect_eq(count_copies(replica), 1);
+}
