@@ -10,8 +10,7 @@
 /* Follows the node's own error, which suggests that command. */
 static const char exec_unkillable_warning[] =
     " Warning: SHUTDOWN NOSAVE loses all data that the node hasn't saved, and after a restart, its "
-    "replicas could lose that data, too. Before you stop a primary, promote a replica with slotctl "
-    "failover REPLICA --force.";
+    "replicas could lose that data, too. First follow the advice of slotctl check.";
 
 static int exec_confirm(struct cli *cli, const struct cli_arguments *arguments)
 {

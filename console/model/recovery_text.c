@@ -639,11 +639,20 @@ struct finding_text recovery_advise_on_unkillable(const struct model *model, int
     if (index == MODEL_NOBODY || model->nodes[index]->replica)
         return text;
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
-    if (recovery.copy != RECOVERY_NO_COPY)
+    if (recovery.copy == RECOVERY_FULL_COPY)
         text_print(text.text + len, sizeof text.text - len,
             ". After a restart, its replicas could lose that data, too. So first promote a "
             "replica, which loses only the writes that it hasn't received: slotctl failover %s "
             "--force",
             finding_node_name(model, recovery.replica).text);
+    else if (recovery.takes_over)
+        text_print(text.text + len, sizeof text.text - len,
+            ". No replica has all its data, so first copy its files. If it has an append-only "
+            "file, then restart it. Otherwise promote a replica before you stop it: slotctl "
+            "failover %s --force",
+            finding_node_name(model, recovery.replica).text);
+    else
+        text_print(text.text + len, sizeof text.text - len,
+            ". No replica has all its data, so first copy its files, and then restart it");
     return text;
 }
