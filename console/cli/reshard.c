@@ -3,6 +3,7 @@
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/model/open_slots.h"
+#include "console/operation/plan_build.h"
 #include <stdlib.h>
 
 enum {
@@ -92,7 +93,7 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     if (reshard_read(cli, arguments->values, model, &request, &ranges, sources)) {
         struct plan plan;
         struct error error;
-        cli_count_keys_of_targets(cli, request.to);
+        cli_count_keys_of_targets(cli, plan_primary_of(model, request.to));
         reshard_count_open_slots(cli);
         bool possible = plan_reshard(model, &request, &plan, &error);
         if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)
@@ -119,7 +120,7 @@ const struct cli_command reshard_command = {
         [RESHARD_SLOTS] = { "--slots", "N", "number of slots to move" },
         [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200", .is_list = true },
         [RESHARD_REPLACE] = { "--replace", NULL,
-            "with --range, overwrite keys that the target already has" },
+            "with --range, overwrite the target's values in open slots" },
         [RESHARD_ACCEPT_LOSS] = { "--accept-loss", NULL,
             "with --yes, move slots even if the target has to evict keys" } },
     .examples = { { "slotctl -p 7001 reshard --to 7003 --slots 1000",

@@ -659,6 +659,10 @@ static void findings_find_open(
     }
 }
 
+static const char findings_discard_advice[] =
+    "send that node CLUSTER SETSLOT SLOT IMPORTING OWNER-ID, then ASKING and DEL for each key, and "
+    "run slotctl fix; keys that exist only in the copy are lost";
+
 /* For a former replica. Unlike leftovers, its slots appear neither in INFO nor in CLUSTER NODES. */
 static void findings_advise_on_old_copy(
     struct finding *finding, const struct model *model, int64_t keys)
@@ -669,10 +673,19 @@ static void findings_advise_on_old_copy(
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
         "%s was a replica in the owner's shard. To merge the copy, run %s --merge SLOTS; no key is "
-        "lost, but deleted keys reappear. To discard it, send that node CLUSTER SETSLOT SLOT "
-        "IMPORTING OWNER-ID, then ASKING and DEL for each key, and run slotctl fix; keys that "
-        "exist only in the copy are lost",
-        finding->name, command);
+        "lost, but deleted keys reappear. To discard it, %s",
+        finding->name, command, findings_discard_advice);
+}
+
+/* For a promoted replica of Redis or Valkey, which doesn't record where its keys have come from. */
+static void findings_advise_on_unknown_copy(struct finding *finding)
+{
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "run %s, which loses no key. But %s was a replica: if it has missed a move of these slots, "
+        "its copy is outdated, and deleted keys reappear. To discard the copy instead, %s",
+        command, finding->name, findings_discard_advice);
 }
 
 /* outdated: the keys of open_slots_has_old_copy, or else the node's other strays. */
@@ -713,6 +726,8 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
         findings_advise_on_leftovers(finding, model, index, keys);
     else if (outdated)
         findings_advise_on_old_copy(finding, model, keys);
+    else if (!model_node_is_slotd(node) && node->figures.second_offset > 0)
+        findings_advise_on_unknown_copy(finding);
 }
 
 /* Known only after a count of all keys, see key_count.h. */

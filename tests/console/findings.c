@@ -402,7 +402,11 @@ Test(console_findings, a_primary_with_an_unkillable_script_is_replaced_before_it
     cr_expect(slotctl_printed(scratch_printf("failover %d --force", node_port(ahead))), "%s",
         slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes exec SCRIPT KILL", node_port(primary)), 1);
-    cr_expect(slotctl_printed("promote a replica"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("First follow the advice of slotctl check"), "%s", slotctl_output);
+    node_kill(ahead);
+    slotctl("-p %d check", node_port(behind));
+    cr_expect(slotctl_printed("No replica has all its data, so first copy its files"), "%s",
+        slotctl_output);
     node_kill(primary);
     client_close(client);
 }
@@ -425,10 +429,13 @@ Test(console_findings, the_keys_of_a_former_replica_are_merged_only_on_request, 
     expect_found(node_port(old), "keys-elsewhere", "warning", "may be outdated");
     cr_expect_eq(
         slotctl("-p %d fix keys-elsewhere --yes", node_port(old)), 1, "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d reshard --to %d --range 0 --yes", node_port(old), node_port(replica)), 1,
-        "%s", slotctl_output);
-    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    wait_until(20000, cluster_sees(old, next, "slave"));
+    for (int i = 0; i < 2; i++) { /* a replica stands for its primary */
+        int to = node_port(i == 0 ? replica : next);
+        cr_expect_eq(slotctl("-p %d reshard --to %d --range 0 --yes", node_port(old), to), 1, "%s",
+            slotctl_output);
+        cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    }
     node_expect(old, "(nil)", "GET {06S}");
     slotctl("-p %d fix keys-elsewhere --merge 0 --yes", node_port(old));
     node_expect(old, "deleted", "GET {06S}");
