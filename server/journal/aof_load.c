@@ -64,15 +64,15 @@ static bool aof_load_can_truncate(const struct input *in)
  * commands this server has accepted. */
 static bool aof_load_advise_fix(const struct input *in, struct error *error)
 {
-    enum { TEXT = 120 }; /* the advice without the path */
+    enum { TEXT = 160 }; /* the advice without the path */
     struct error fault = *error;
     char path[sizeof error->text];
     size_t len = text_print(path, sizeof path, "%s/%s%s", in->files->dirname, in->files->filename,
         in->files->fd == in->files->dir_fd ? "" : ".manifest");
     if (in->last && aof_load_can_truncate(in))
         error_set(error,
-            "%.*s. As a last resort, slotd-check-aof --fix --at %lld %s removes the remaining %lld "
-            "bytes",
+            "%.*s. If a replica has the data, promote it. As a last resort, slotd-check-aof --fix "
+            "--at %lld %s removes the remaining %lld bytes",
             (int)sizeof error->text - TEXT, fault.text, (long long)in->valid,
             strlen(fault.text) + len + TEXT <= sizeof error->text ? path : "MANIFEST",
             (long long)(in->size - in->valid));

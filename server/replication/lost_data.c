@@ -330,8 +330,9 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
         processes->lacking[0] = '\0';
         /* This node's files may be a backup from before a FLUSHALL that the primary has executed.
          * Or the base of the primary's append-only file was replaced, which offsets don't show. */
-        bool may_be_backup = (!processes->followed[0] || answer.has_restarted) &&
-                             lost_data_is_clearly_less(answer.keys);
+        bool may_be_backup =
+            (!processes->followed[0] || (answer.has_restarted && answer.loaded == LOADED_AOF)) &&
+            lost_data_is_clearly_less(answer.keys);
         return (has_keys || libraries_count() > 0) &&
                        (may_be_backup || !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
