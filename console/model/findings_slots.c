@@ -677,14 +677,15 @@ static void findings_advise_on_old_copy(
         finding->name, command, findings_discard_advice);
 }
 
-/* For a promoted replica of Redis or Valkey, which doesn't record where its keys have come from. */
+/* For Redis or Valkey after a promotion or a restart: they don't record where keys have come
+ * from. */
 static void findings_advise_on_unknown_copy(struct finding *finding)
 {
     char command[sizeof finding->advice];
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
-        "run %s, which loses no key. But %s was a replica: if it has missed a move of these slots, "
-        "its copy is outdated, and deleted keys reappear. To discard the copy instead, %s",
+        "run %s, which loses no key. But if %s has these keys from an old file, or missed their "
+        "move as a replica, deleted keys reappear. To discard the copy instead, %s",
         command, finding->name, findings_discard_advice);
 }
 

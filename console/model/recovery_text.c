@@ -645,14 +645,10 @@ struct finding_text recovery_advise_on_unkillable(const struct model *model, int
             "replica, which loses only the writes that it hasn't received: slotctl failover %s "
             "--force",
             finding_node_name(model, recovery.replica).text);
-    else if (recovery.takes_over)
+    else /* a busy node hides too much to choose between a restart and a takeover now */
         text_print(text.text + len, sizeof text.text - len,
-            ". No replica has all its data, so first copy its files. If it has an append-only "
-            "file, then restart it. Otherwise promote a replica before you stop it: slotctl "
-            "failover %s --force",
-            finding_node_name(model, recovery.replica).text);
-    else
-        text_print(text.text + len, sizeof text.text - len,
-            ". No replica has all its data, so first copy its files, and then restart it");
+            ". No replica is known to have all its data, and a restart can empty them. So first "
+            "copy its files, and run SAVE on every replica and copy those files, too. After you "
+            "have stopped it, run slotctl check before it starts again");
     return text;
 }

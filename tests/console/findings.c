@@ -405,8 +405,7 @@ Test(console_findings, a_primary_with_an_unkillable_script_is_replaced_before_it
     cr_expect(slotctl_printed("First follow the advice of slotctl check"), "%s", slotctl_output);
     node_kill(ahead);
     slotctl("-p %d check", node_port(behind));
-    cr_expect(slotctl_printed("No replica has all its data, so first copy its files"), "%s",
-        slotctl_output);
+    cr_expect(slotctl_printed("No replica is known to have all its data"), "%s", slotctl_output);
     node_kill(primary);
     client_close(client);
 }
