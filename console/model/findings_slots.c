@@ -198,6 +198,9 @@ static void findings_advise_takeover(
     bool automatic = recovery_is_automatic(model, index, &recovery);
     if (primary->health == MODEL_HIDDEN || findings_advise_on_old_id(finding, model, index))
         return;
+    struct error first;
+    bool is_urgent =
+        !finding_has_just_returned(primary) && majority_advise_on_election(model, index, &first);
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (successor != MODEL_NOBODY)
@@ -211,10 +214,17 @@ static void findings_advise_takeover(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
     else if (stuck != MODEL_NOBODY && findings_depends_on_stuck(index, stuck, &recovery))
         recovery_advise_on_stuck(finding, model, index, stuck, &recovery);
+    else if (automatic && is_urgent)
+        finding_advise(finding, "run slotctl check again");
     else if (automatic && takeover_time_left(model, primary) == 0)
         finding_advise(finding, "%s, so no replica will be elected yet. If it is running, %s",
             primary->unnoticed ? "no node suspects it" : "too few nodes suspect it",
             findings_announce_advice);
+    else if (automatic && recovery.copy != RECOVERY_FULL_COPY &&
+             model->nodes[recovery.replica]->figures_at != 0)
+        finding_advise(finding, "wait: %s will take over (%s)",
+            finding_node_name(model, recovery.replica).text,
+            recovery_describe_loss(model, index, &recovery).text);
     else if (automatic)
         finding_advise(
             finding, "wait: %s will take over", finding_node_name(model, recovery.replica).text);
@@ -224,10 +234,9 @@ static void findings_advise_takeover(
                                 "writes: check the network");
     else
         findings_advise_recovery(finding, model, index, &recovery);
-    struct error first;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
-    if (majority_advise(model, risk, index, &first))
+    if (is_urgent || majority_advise(model, risk, index, &first))
         finding_advise(finding, "%s. After that, %s", first.text, then);
 }
 

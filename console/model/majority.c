@@ -94,6 +94,26 @@ bool majority_advise(
     return true;
 }
 
+bool majority_advise_on_election(const struct model *model, int primary, struct error *first)
+{
+    const struct model_node *node = model->nodes[primary];
+    int replica = majority_find_outdated(model, primary, true);
+    if (replica == MODEL_NOBODY || model->nodes[replica]->figures_at == 0 ||
+        !takeover_can_be_elected(model, node))
+        return false;
+    struct recovery recovery = recovery_find(model, primary, replica);
+    if (recovery.copy == RECOVERY_FULL_COPY || (recovery.has_ended && recovery.other_count == 0 &&
+                                                   recovery_disk_of(node) == RECOVERY_DISK_EMPTY))
+        return false;
+    struct finding_text name = finding_node_name(model, primary);
+    error_set(first,
+        "an outdated replica may be elected at any moment (%.200s). To prevent that, run CONFIG "
+        "SET cluster-replica-no-failover yes on the replicas of %s now, and undo it when the slots "
+        "are served. In any case, copy the files of %s before it starts again",
+        recovery_describe_copy(model, primary, &recovery).text, name.text, name.text);
+    return true;
+}
+
 /* This ignores how many votes are missing, because that count includes primaries that are busy with
  * a script, or that the replica has forgotten. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error)

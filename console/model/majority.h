@@ -24,6 +24,9 @@ bool majority_endangers_others(
  * the majority. False: no other shard is at risk. */
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
+/* If the majority is about to elect a replica of this lost primary that lacks keys which may exist
+ * elsewhere, sets `first` to how to prevent that, and returns true. */
+bool majority_advise_on_election(const struct model *model, int primary, struct error *first);
 /* Whether it is safe to run a repair on this node that can restore a vote, such as CLUSTER MEET or
  * SCRIPT KILL. If another shard could then elect a stale replica, the error says what to do. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error);

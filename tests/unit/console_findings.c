@@ -398,7 +398,8 @@ Test(console_findings, no_replica_is_awaited_whose_data_is_too_old_for_an_electi
             bytes_of(cases[c].factor));
         fake_cluster_update(model);
         const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-        cr_expect_eq(strstr(advice, "will take over") != NULL, cases[c].elected, "%s", advice);
+        const char *part = cases[c].down_for == 20 ? "will take over" : "may be elected";
+        cr_expect_eq(strstr(advice, part) != NULL, cases[c].elected, "%s", advice);
     }
 }
 
@@ -607,9 +608,9 @@ Test(console_findings, waiting_ends_although_each_check_is_a_new_process)
         const char *info, *advice;
     } cases[] = {
         { 10, "master_link_down_since_seconds:10", "wait: " },
-        { 10, "master_link_down_since_seconds:90", "wait: " },
+        { 10, "master_link_down_since_seconds:90", "may be elected" },
         { 90, "master_link_down_since_seconds:90", "fix slots-not-served" },
-        { 0, "master_link_down_since_seconds:10", "wait: " },
+        { 0, "master_link_down_since_seconds:10", "may be elected" },
         { 0, "master_link_down_since_seconds:90", "fix slots-not-served" },
         { 0, "master_link_down_since_seconds:-1\r\nuptime_in_seconds:90", "fix slots-not-served" },
         { 90, "master_link_status:up", "too few nodes suspect it" },
