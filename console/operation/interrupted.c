@@ -210,6 +210,18 @@ int interrupted_find_restarted(const struct model *model)
     return found;
 }
 
+struct slot_set interrupted_find_arriving(const struct model *model, int primary)
+{
+    struct operation_entries entries;
+    struct slot_set slots = { { 0 } };
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++)
+        if (!operation_about_is_reached(entries.items[i].about, model))
+            operation_about_add_arriving(entries.items[i].about, model, primary, &slots);
+    operation_file_free_all(&entries);
+    return slots;
+}
+
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning)
 {
     struct operation_entries entries;

@@ -19,6 +19,8 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 /* A primary that has restarted since an unfinished operation began to move slots from or to it, and
  * had no append-only file then; or MODEL_NOBODY. */
 int interrupted_find_restarted(const struct model *model);
+/* The slots that unfinished operations were moving to the shard of this primary. */
+struct slot_set interrupted_find_arriving(const struct model *model, int primary);
 /* Whether keys that the operation has moved may have been lost with their target, before a replica
  * had them. If so, sets the warning. */
 bool interrupted_may_have_lost_keys(

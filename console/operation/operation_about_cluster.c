@@ -117,6 +117,22 @@ static bool operation_about_is_emptied(
     return true;
 }
 
+void operation_about_add_arriving(
+    const json_t *about, const struct model *model, int primary, struct slot_set *slots)
+{
+    size_t i;
+    json_t *step;
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *name = json_string_value(json_object_get(step, "step")),
+                   *target = json_string_value(json_object_get(step, "node"));
+        struct slot_set moved = operation_about_slots(step);
+        if (name != NULL && strcmp(name, "move") == 0 &&
+            operation_about_find_primary(model, about, target) == primary)
+            slot_set_add_all(slots, &moved);
+    }
+}
+
 int operation_about_find_emptied(const json_t *about, const struct model *model)
 {
     const char *id;

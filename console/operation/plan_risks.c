@@ -314,14 +314,19 @@ bool plan_risks_check_leftovers(
     return true;
 }
 
-/* Whatever their origin, nothing shows that such keys haven't been deleted at the owner since. */
+/* Nothing shows that such keys haven't been deleted at the owner since, unless an unfinished move
+ * has brought them. A Redis replica doesn't know of that move when it takes over. */
 static bool plan_risks_has_strays(
     const struct model *model, int index, const struct slot_set *slots)
 {
     const struct model_node *node = model->nodes[index];
+    struct slot_set arriving = { { 0 } };
+    if (node->stray_count > 0)
+        arriving = interrupted_find_arriving(model, index);
     for (size_t k = 0; k < node->stray_count; k++) {
         unsigned slot = node->strays[k].slot;
-        if (slot_set_has(slots, slot) && !open_slots_has(model, slot))
+        if (slot_set_has(slots, slot) && !open_slots_has(model, slot) &&
+            (!slot_set_has(&arriving, slot) || open_slots_has_old_copy(model, index, slot)))
             return true;
     }
     return slot_set_overlaps(slots, &node->leftovers);
@@ -360,8 +365,8 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
         if (!move.step->resumed && plan_risks_has_strays(model, to, move.step->slots)) {
             plan_free(plan);
             return error_set(error,
-                "%s already has keys in some of these slots. They may be outdated, and would "
-                "become visible: run slotctl check, and merge or discard them first",
+                "%s already has keys in some of these slots. They would become visible, and "
+                "may be outdated, or else the only copy: first follow the advice of slotctl check",
                 finding_node_name(model, to).text);
         }
         if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {
@@ -371,6 +376,12 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
                 "visible; slotctl check shows how to merge or discard them",
                 finding_node_name(model, to).text);
         }
+        if (!move.step->resumed &&
+            (model->nodes[to]->strays_unknown || model->nodes[to]->hidden_keys_unknown))
+            plan_note(plan,
+                "warning: slotctl couldn't count the keys that %s has in slots that it doesn't "
+                "own. If it has an outdated copy of these slots, deleted keys come back",
+                finding_node_name(model, to).text);
         plan_risks_note_absent_replicas(plan, model, to);
     }
     return true;

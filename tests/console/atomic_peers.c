@@ -172,7 +172,10 @@ static struct cluster *move_between_peers(const char *peer)
             slotctl("-p %d fix --yes --merge 3432", node_port(source)), 0, "%s", slotctl_output);
         cr_assert_eq(reshard(source, target, "3432"), 0, "%s", slotctl_output);
     } else {
-        expect_migrate(cluster, source, target, "3432", "has keys in slots that it doesn't own");
+        node_expect(source, "OK", "SET {j}key value");
+        expect_migrate(cluster, source, target, "3564", "has keys in slots that it doesn't own");
+        cr_assert_eq(slotctl("-p %d fix --yes", node_port(source)), 0, "%s", slotctl_output);
+        cr_assert_eq(reshard(source, target, "3432"), 0, "%s", slotctl_output);
     }
     node_expect(target, "value", "GET {n}stray");
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
