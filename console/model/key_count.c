@@ -57,7 +57,7 @@ struct counting {
     struct node_id node;
     /* Handles the answer; NULL: there was none, or it is an error. */
     void (*take)(struct counting *counting, const redisReply *reply);
-    unsigned slot;
+    unsigned slot, database;
     struct slot_set *span;        /* for SLOT-STATS: the slots requested; owned */
     struct key_sample *sample;    /* of a sample; freed with the last of its requests */
     struct key_sample_part *part; /* in `sample` */
@@ -84,7 +84,7 @@ struct model_key_count {
     size_t node_count, asked;    /* asked: nodes started so far; `slots` belongs to the last one */
     size_t compared;             /* nodes that were checked for hidden keys, which comes last */
     struct hidden_keys hidden;   /* the answers of one of them, which arrive in order */
-    struct node_id denied_by;    /* the last node that has refused COUNTKEYSINSLOT to the user */
+    struct node_id denied_by;    /* the last node that has denied COUNTKEYSINSLOT or SELECT */
     struct node_id origin_asked; /* the last node of key_count_ask_origin */
     unsigned waiting, sampling, wanted, answered, failed;
     struct connections databases; /* to databases other than 0 */
@@ -120,7 +120,11 @@ static void key_count_answered(void *context, struct client_answer *answer)
     if (node != MODEL_NOBODY && counting->take == key_count_take_keys)
         permission_keep(
             count->model->nodes[node], PERMISSION_COUNT_KEYS, permission_is_denial(answer->reply));
-    if (counting->take == key_count_take_keys && permission_is_denial(answer->reply))
+    bool may_not_select = answer->result == CLIENT_REJECTED && strstr(answer->error, "NOPERM");
+    if (node != MODEL_NOBODY && counting->database != 0)
+        permission_keep(count->model->nodes[node], PERMISSION_SELECT, may_not_select);
+    if (counting->take == key_count_take_keys &&
+        (may_not_select || permission_is_denial(answer->reply)))
         count->denied_by = counting->node;
     if (node != MODEL_NOBODY && counting->take == key_count_take_stats)
         permission_keep(
@@ -145,6 +149,7 @@ static struct counting *key_count_send(struct model_key_count *count, int node, 
     struct counting *counting = memory_alloc_zeroed(1, sizeof *counting);
     counting->count = count;
     counting->slot = slot;
+    counting->database = database;
     counting->node = count->model->nodes[node]->id;
     counting->take = take;
     counting->next = count->first;

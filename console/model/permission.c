@@ -21,6 +21,7 @@ const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_VALKEY_JOBS] = { "CLUSTER GETSLOTMIGRATIONS", "atomic slot migrations" },
     [PERMISSION_REDIS_JOBS] = { "CLUSTER MIGRATION STATUS", "atomic slot migrations" },
     [PERMISSION_KEY_POSITIONS] = { "COMMAND INFO", "the keys in a sample of commands" },
+    [PERMISSION_SELECT] = { "SELECT", "keys in other databases" },
 };
 
 void permission_keep(struct model_node *node, enum permission permission, bool refused)

@@ -194,7 +194,8 @@ static void step_guard_check(struct operation *operation)
         step_guard_pass(operation);
 }
 
-/* Whether the plan may empty this node, and its keys can be counted. */
+/* Whether the plan may empty this node. With too many databases, the count fails; but slotd keeps
+ * such keys anyway. */
 static bool step_guard_drains(const struct operation *operation, int node)
 {
     struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
@@ -203,7 +204,8 @@ static bool step_guard_drains(const struct operation *operation, int node)
         return false;
     const struct model_node *source = operation->options.model->nodes[index];
     return !source->replica && !model_node_is_lost(source) &&
-           source->figures.database_count <= MODEL_DATABASES_MAX &&
+           (source->figures.database_count <= MODEL_DATABASES_MAX ||
+               !model_node_is_slotd(source)) &&
            (step_guard_is_repeated(operation)
                    ? node == step_current(operation)->peer
                    : guard_may_empty(operation->options.model, index, &leaving));
@@ -215,9 +217,11 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
         return "Valkey would delete any keys in the slots of other shards, and CLUSTER "
                "COUNTKEYSINSLOT couldn't count them: try again, and add "
                "--accept-loss if that fails, too";
-    return "a primary that could become a replica doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
-           "may have keys in slots that it doesn't own, which would be deleted; slotctl check may "
-           "show the cause";
+    return "a primary that could become a replica may have keys in slots that it doesn't own, "
+           "which "
+           "would be deleted. They can't be counted, because it doesn't answer SELECT or CLUSTER "
+           "COUNTKEYSINSLOT, or has keys in more than 64 databases; slotctl check may show the "
+           "cause";
 }
 
 /* Redis can't report its hidden keys while it migrates or trims slots, so the last slot waits. */
@@ -263,9 +267,7 @@ static bool step_guard_has_shard_keys(const struct operation *operation, int nod
         !model_node_deletes_strays_if_promoted(model->nodes[replica]) ||
         model->nodes[primary]->replica)
         return false;
-    return node == (guard_can_move_strays(model, primary) ? step->peer : step->node) &&
-           model->nodes[step_node_index(operation, node)]->figures.database_count <=
-               MODEL_DATABASES_MAX;
+    return node == (guard_can_move_strays(model, primary) ? step->peer : step->node);
 }
 
 /* Before a failover or the first move, and after a refusal, counts all keys of the nodes whose

@@ -69,6 +69,7 @@ static enum atomic_failure step_atomic_read_failure(struct bytes text)
         const char *part;
         enum atomic_failure failure;
     } signs[] = { { "Cancelled", ATOMIC_AT_SOURCE }, /* Redis adds the state, such as "handshake" */
+        { "has keys in slot", ATOMIC_AT_TARGET },    /* MIGRATE would make them visible */
         { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
         { "handshake", ATOMIC_NOT_BEGUN }, { "AUTH", ATOMIC_NOT_BEGUN },
         { "manually", ATOMIC_NOT_BEGUN }, { "STABLE", ATOMIC_NOT_BEGUN },

@@ -67,6 +67,39 @@ static void slots_go_to_the_node_with_their_keys(void)
 
 TEST_BOTH(console_fix, slots_go_to_the_node_with_their_keys, VARIANT_TEST)
 
+Test(console_fix, keys_that_cannot_be_counted_are_not_made_visible, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("cluster-databases 2\n");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    int port = node_port(owner);
+    node_expect(owner, "OK", "SET {a}:own value");
+    node_expect(other, "OK", "SELECT 1");
+    leave_key(other, owner, "{a}:left", "value");
+    node_expect(other, "OK", "ACL SETUSER default -select");
+    expect_found(port, "permission-missing", "note", "SELECT");
+    node_expect(other, "OK", "ACL SETUSER default +select -cluster|countkeysinslot");
+    cr_expect_eq(slotctl("-p %d --move-method atomic reshard --to %d --range 15495 --yes", port,
+                     node_port(other)),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("couldn't count the keys") && slotctl_printed("has keys in slot"),
+        "%s", slotctl_output);
+}
+
+Test(console_fix, valkey_keeps_its_last_slot_if_it_has_too_many_databases_to_count, CASE_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(2, 0, "cluster-databases 70\n");
+    struct node *source = cluster->nodes[0];
+    for (int database = 69; database >= 0; database--) {
+        node_expect(source, "OK", "SELECT %d", database);
+        node_expect(source, "OK", "SET {06S} value");
+    }
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 0-8191 --yes", node_port(source),
+                     node_port(cluster->nodes[1])),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("more than 64 databases"), "%s", slotctl_output);
+}
+
 static void keys_left_behind_go_to_the_owner(void)
 {
     struct cluster *cluster = start_cluster("");
@@ -164,7 +197,8 @@ Test(console_fix, a_node_whose_keys_cannot_be_counted_keeps_its_highest_slot)
     node_expect(source, "OK", "ACL SETUSER default -cluster|countkeysinslot");
     cr_expect_eq(
         slotctl("-p %d reshard --to %d --range 16383 --yes", port, port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("doesn't answer CLUSTER COUNTKEYSINSLOT"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("doesn't answer SELECT or CLUSTER COUNTKEYSINSLOT"), "%s", slotctl_output);
     cr_expect_eq(cluster_owner_of_slot(cluster, SLOT_COUNT - 1), source);
 }
 
