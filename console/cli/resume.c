@@ -4,12 +4,14 @@
 #include "console/cli/resume.h"
 #include "common/number.h"
 #include "console/cli/batch.h"
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
+#include "console/model/open_slots.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
@@ -225,6 +227,29 @@ static int resume_prepare_undo(struct cli *cli, const struct operation_entry *en
     return cli_model(cli) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
 }
 
+/* After a failover of both ends, Redis no longer knows that a slot was open. It seems to be in
+ * place, although the target has some of its keys. Returns an exit code. */
+static int resume_check_strays(struct cli *cli, const struct operation_entry *entry)
+{
+    const struct model *model = cli->model;
+    struct slot_set closed = operation_about_slots(entry->about);
+    if (slot_set_is_empty(&closed))
+        return CLI_DONE;
+    cli_count_keys_of_targets(cli, MODEL_NOBODY);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (open_slots_has(model, slot))
+            slot_set_remove(&closed, slot);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica && (node->hidden_keys > 0 || model_node_count_strays(node, &closed) > 0))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s has keys in slots that it doesn't own, and --back would leave them there. They "
+                "may be outdated, or else the only copy: first follow the advice of slotctl check",
+                finding_node_name(model, i).text);
+    }
+    return CLI_DONE;
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -326,6 +351,8 @@ static int resume_one(
         return cli_fail(cli, CLI_PROBLEM, "this operation is still running");
     bool back = arguments->values[RESUME_BACK] != NULL;
     int code = back ? resume_prepare_undo(cli, entry) : CLI_DONE;
+    if (back && code == CLI_DONE)
+        code = resume_check_strays(cli, entry);
     if (code != CLI_DONE)
         return code;
     if (arguments->values[RESUME_FORGET] == NULL)

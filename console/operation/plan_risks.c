@@ -314,10 +314,11 @@ bool plan_risks_check_leftovers(
     return true;
 }
 
-/* Nothing shows that such keys haven't been deleted at the owner since, unless an unfinished move
- * has brought them. A Redis replica doesn't know of that move when it takes over. */
+/* Nothing shows that such keys haven't been deleted at the owner since. But if an unfinished move
+ * may have brought them, there is only a warning: a Redis replica doesn't know of that move when it
+ * takes over. */
 static bool plan_risks_has_strays(
-    const struct model *model, int index, const struct slot_set *slots)
+    struct plan *plan, const struct model *model, int index, const struct slot_set *slots)
 {
     const struct model_node *node = model->nodes[index];
     struct slot_set arriving = { { 0 } };
@@ -325,9 +326,14 @@ static bool plan_risks_has_strays(
         arriving = interrupted_find_arriving(model, index);
     for (size_t k = 0; k < node->stray_count; k++) {
         unsigned slot = node->strays[k].slot;
-        if (slot_set_has(slots, slot) && !open_slots_has(model, slot) &&
-            (!slot_set_has(&arriving, slot) || open_slots_has_old_copy(model, index, slot)))
+        if (!slot_set_has(slots, slot) || open_slots_has(model, slot))
+            continue;
+        if (!slot_set_has(&arriving, slot) || open_slots_has_old_copy(model, index, slot))
             return true;
+        plan_note(plan,
+            "warning: %s already has keys in some of these slots. Unless they are from the "
+            "interrupted move, they may be outdated, and deleted keys come back: see slotctl check",
+            finding_node_name(model, index).text);
     }
     return slot_set_overlaps(slots, &node->leftovers);
 }
@@ -362,7 +368,7 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             plan_free(plan);
             return false;
         }
-        if (!move.step->resumed && plan_risks_has_strays(model, to, move.step->slots)) {
+        if (!move.step->resumed && plan_risks_has_strays(plan, model, to, move.step->slots)) {
             plan_free(plan);
             return error_set(error,
                 "%s already has keys in some of these slots. They would become visible, and "

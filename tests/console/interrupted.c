@@ -1,6 +1,7 @@
 /* Operations of slotctl that end in the middle: killed, cancelled, or because a node fails. What
  * was there before is there afterwards, each key once. */
 #include "common/slot.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -863,3 +864,21 @@ static void two_consoles_do_not_work_on_the_same_slots(void)
 }
 
 TEST_BOTH(console_interrupted, two_consoles_do_not_work_on_the_same_slots)
+
+/* The slot is closed, as after a failover of both ends. */
+Test(console_interrupted, keys_that_have_moved_are_not_left_behind, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    node_expect(source, "OK", "SET {06S}own value");
+    node_expect(target, "OK", "ACL SETUSER default -cluster|setslot");
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(target)), 1);
+    node_expect(target, "OK", "ACL SETUSER default +@all");
+    leave_key(target, source, "{06S}moved", "value");
+    cr_expect_eq(slotctl("-p %d resume 1 --back --yes", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("would leave them there"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("already has keys in some of these slots"), "%s", slotctl_output);
+    node_expect(target, "2", "DBSIZE");
+}
