@@ -198,9 +198,8 @@ static void findings_advise_takeover(
     bool automatic = recovery_is_automatic(model, index, &recovery);
     if (primary->health == MODEL_HIDDEN || findings_advise_on_old_id(finding, model, index))
         return;
-    struct error first;
-    bool is_urgent =
-        !finding_has_just_returned(primary) && majority_advise_on_election(model, index, &first);
+    struct recovery_backup election = majority_advise_on_election(model, index);
+    bool is_urgent = election.text[0] != '\0' && !finding_has_just_returned(primary);
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (successor != MODEL_NOBODY)
@@ -234,9 +233,12 @@ static void findings_advise_takeover(
                                 "writes: check the network");
     else
         findings_advise_recovery(finding, model, index, &recovery);
+    struct error first;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
-    if (is_urgent || majority_advise(model, risk, index, &first))
+    if (is_urgent)
+        finding_advise(finding, "%s. Next, %s", election.text, then);
+    else if (majority_advise(model, risk, index, &first))
         finding_advise(finding, "%s. After that, %s", first.text, then);
 }
 

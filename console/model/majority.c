@@ -94,24 +94,52 @@ bool majority_advise(
     return true;
 }
 
-bool majority_advise_on_election(const struct model *model, int primary, struct error *first)
+/* The election is also what keeps a replica from copying a primary that comes back empty. So it is
+ * stopped only if another node is known to have more. */
+static bool majority_should_stop_election(const struct recovery *recovery)
 {
+    bool has_sibling = false;
+    for (unsigned h = 0; h < recovery->other_count; h++)
+        has_sibling |=
+            recovery->others[h].place == RECOVERY_IN_MEMORY && !recovery->others[h].has_moved;
+    return has_sibling || !recovery->takes_over;
+}
+
+static const char *majority_describe_rescue(const struct model_node *primary)
+{
+    if (model_node_responds(primary))
+        return "Run SAVE on the primary, and copy its RDB file, before it can reach the other "
+               "nodes again: it then deletes the writes that its successor lacks";
+    if (recovery_may_be_running(primary))
+        return "If the primary hangs or is cut off, don't kill it: block its connections to the "
+               "other nodes, and run SAVE on it once it answers. Copy its files before it rejoins";
+    return "Copy the primary's files, and keep it from starting again, even by a service manager, "
+           "until slotctl check advises the start";
+}
+
+struct recovery_backup majority_advise_on_election(const struct model *model, int primary)
+{
+    struct recovery_backup advice = { "" };
     const struct model_node *node = model->nodes[primary];
     int replica = majority_find_outdated(model, primary, true);
     if (replica == MODEL_NOBODY || model->nodes[replica]->figures_at == 0 ||
+        node->address.port == 0 /* it is never suspected */ ||
         !takeover_can_be_elected(model, node))
-        return false;
+        return advice;
     struct recovery recovery = recovery_find(model, primary, replica);
     if (recovery.copy == RECOVERY_FULL_COPY || (recovery.has_ended && recovery.other_count == 0 &&
                                                    recovery_disk_of(node) == RECOVERY_DISK_EMPTY))
-        return false;
-    struct finding_text name = finding_node_name(model, primary);
-    error_set(first,
-        "an outdated replica may be elected at any moment (%.200s). To prevent that, run CONFIG "
-        "SET cluster-replica-no-failover yes on the replicas of %s now, and undo it when the slots "
-        "are served. In any case, copy the files of %s before it starts again",
-        recovery_describe_copy(model, primary, &recovery).text, name.text, name.text);
-    return true;
+        return advice;
+    text_print(advice.text, sizeof advice.text,
+        "an outdated replica may be elected at any moment (%s). %s%s. If keys are missing "
+        "afterwards, slotctl restore FILE --missing adds them from that copy",
+        recovery_describe_copy(model, primary, &recovery).text,
+        majority_should_stop_election(&recovery)
+            ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "
+              "replicas now, and undo it when the slots are served. "
+            : "",
+        majority_describe_rescue(node));
+    return advice;
 }
 
 /* This ignores how many votes are missing, because that count includes primaries that are busy with

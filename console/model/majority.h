@@ -6,6 +6,7 @@
 
 #include "console/model/finding.h"
 #include "console/model/model.h"
+#include "console/model/recovery_backup.h"
 
 /* The shards in which only the lack of votes prevents an election that could lose more than the
  * last writes. */
@@ -25,8 +26,8 @@ bool majority_endangers_others(
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
 /* If the majority is about to elect a replica of this lost primary that lacks keys which may exist
- * elsewhere, sets `first` to how to prevent that, and returns true. */
-bool majority_advise_on_election(const struct model *model, int primary, struct error *first);
+ * elsewhere, says how to keep them; otherwise the text is empty. */
+struct recovery_backup majority_advise_on_election(const struct model *model, int primary);
 /* Whether it is safe to run a repair on this node that can restore a vote, such as CLUSTER MEET or
  * SCRIPT KILL. If another shard could then elect a stale replica, the error says what to do. */
 bool majority_permits_votes(const struct model *model, int node, struct error *error);

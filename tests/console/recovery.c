@@ -555,29 +555,33 @@ Test(console_recovery, the_file_with_replaced_keys_is_named, VARIANT_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "second:", MORE_KEYS), 0);
 }
 
-/* Only the primary's append-only file has all keys. */
-Test(console_recovery, the_election_of_an_outdated_replica_can_be_prevented, CASE_TEST)
+/* A new slotctl doesn't know whether the primary will come back empty. So it advises stopping the
+ * election only while a sibling has more keys. */
+Test(console_recovery, the_election_of_an_outdated_replica_is_announced, CASE_TEST)
 {
+    static const char stop[] = "CONFIG SET cluster-replica-no-failover yes";
     setenv("SERVER", "redis-server", 1);
-    cluster = cluster_start(
-        3, 1, "cluster-node-timeout 60000\nappendonly yes\nrepl-diskless-sync-delay 0\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster = cluster_start(3, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary),
+                *sibling = cluster_replica_of(cluster, cluster->nodes[1]);
     int port = node_port(cluster->nodes[1]);
+    node_expect(sibling, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_expect(sibling, "OK", "CLUSTER REPLICATE %s", node_id(primary));
     cluster_fill(cluster, "{06S}first:", 30);
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     cluster_fill(cluster, "{06S}second:", 70);
+    wait_until(20000, node_in_sync(sibling, primary));
     slotctl("-p %d status", port);
     node_kill(primary);
-    wait_until(20000, slotctl("-p %d check", port) != 0 &&
-                          slotctl_printed("cluster-replica-no-failover yes on the replicas"));
-    cr_expect(slotctl_printed("has 30 of"), "%s", slotctl_output);
-    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    wait_until(20000, slotctl("-p %d check", port) != 0 && slotctl_printed(stop));
+    cr_expect(slotctl_printed("may be elected at any moment") && slotctl_printed("has 30 of"), "%s",
+        slotctl_output);
+    node_kill(sibling);
     slotctl("-p %d check", port);
-    cr_expect(slotctl_printed(scratch_printf("start %d again", node_port(primary))) &&
-                  !slotctl_printed("may be elected"),
-        "%s", slotctl_output);
+    cr_expect(slotctl_printed("keep it from starting again") && !slotctl_printed(stop), "%s",
+        slotctl_output);
 }
 
 /* The replica that was in sync has failed with its primary. */
