@@ -213,6 +213,8 @@ static void findings_advise_takeover(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
     else if (stuck != MODEL_NOBODY && findings_depends_on_stuck(index, stuck, &recovery))
         recovery_advise_on_stuck(finding, model, index, stuck, &recovery);
+    else if (is_urgent && recovery.has_ended)
+        findings_advise_recovery(finding, model, index, &recovery);
     else if (automatic && is_urgent)
         finding_advise(finding, "run slotctl check again");
     else if (automatic && takeover_time_left(model, primary) == 0)

@@ -96,12 +96,14 @@ bool majority_advise(
 
 /* The election is also what keeps a replica from copying a primary that comes back empty. So it is
  * stopped only if another node is known to have more. */
-static bool majority_should_stop_election(const struct recovery *recovery)
+static bool majority_should_stop_election(
+    const struct model *model, const struct recovery *recovery)
 {
     bool has_sibling = false;
     for (unsigned h = 0; h < recovery->other_count; h++)
-        has_sibling |=
-            recovery->others[h].place == RECOVERY_IN_MEMORY && !recovery->others[h].has_moved;
+        has_sibling |= recovery->others[h].place == RECOVERY_IN_MEMORY &&
+                       !recovery->others[h].has_moved &&
+                       model->nodes[recovery->others[h].node]->figures_at != 0;
     return has_sibling || !recovery->takes_over;
 }
 
@@ -112,7 +114,9 @@ static const char *majority_describe_rescue(const struct model_node *primary)
                "nodes again: it then deletes the writes that its successor lacks";
     if (recovery_may_be_running(primary))
         return "If the primary hangs or is cut off, don't kill it: block its connections to the "
-               "other nodes, and run SAVE on it once it answers. Copy its files before it rejoins";
+               "other nodes, and run SAVE on it once it answers. If its host is down, "
+               "copy its files, and keep it from starting again until slotctl check advises the "
+               "start";
     return "Copy the primary's files, and keep it from starting again, even by a service manager, "
            "until slotctl check advises the start";
 }
@@ -132,11 +136,14 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
         return advice;
     text_print(advice.text, sizeof advice.text,
         "an outdated replica may be elected at any moment (%s). %s%s. If keys are missing "
-        "afterwards, slotctl restore FILE --missing adds them from that copy",
+        "afterwards, slotctl restore FILE --missing adds them from the copies; --replace also "
+        "restores newer values",
         recovery_describe_copy(model, primary, &recovery).text,
-        majority_should_stop_election(&recovery)
+        majority_should_stop_election(model, &recovery)
             ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "
-              "replicas now, and undo it when the slots are served. "
+              "replicas now, and undo it when the slots are served. Then run SAVE on them, and "
+              "copy "
+              "their RDB files. "
             : "",
         majority_describe_rescue(node));
     return advice;

@@ -104,6 +104,18 @@ Test(console_recovery_order, the_script_of_a_primary_is_not_killed_while_a_repli
     cr_expect_eq(fake_cluster_finding(model, "slots-not-served")->repair, REPAIR_NONE);
 }
 
+Test(console_recovery_order, no_election_is_stopped_for_a_sibling_that_cannot_be_examined)
+{
+    outage_set_replica(model, ALL, "master_link_down_since_seconds:1");
+    model->nodes[fake_cluster_find(model, 7004)]->figures_at = 0;
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_silence(model, 7001);
+    model->nodes[fake_cluster_find(model, 7004)]->no_failover = true;
+    findings_update(model, model->merged_at, model->merged_wall);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "may be elected") && !strstr(advice, "no-failover"), "%s", advice);
+}
+
 static bool fix_takes_over(unsigned last_accepted)
 {
     struct slot_set accepted = { { 0 } };
