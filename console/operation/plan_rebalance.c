@@ -299,6 +299,21 @@ static void plan_rebalance_with(
     free(calls);
 }
 
+/* Another operation may have emptied the node since the request was read. Its weight would then
+ * apply to the shard that it has joined. */
+static bool plan_rebalance_check_emptied(
+    const struct model *model, const struct plan_rebalance_request *request, struct error *error)
+{
+    for (size_t i = 0; i < request->weight_count; i++) {
+        int named = model_find_id(model, &request->weights[i].node);
+        if (request->weights[i].weight == 0 && named != MODEL_NOBODY &&
+            model->nodes[named]->replica)
+            return error_set(error, "--weight: %s has become a replica, and has no slots",
+                finding_node_name(model, named).text);
+    }
+    return true;
+}
+
 bool plan_rebalance(const struct model *model, const struct plan_rebalance_request *request,
     struct plan *plan, struct error *error)
 {
@@ -310,6 +325,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     struct balance balance = { .loads = loads, .owners = owners, .node_count = model->node_count };
     balance.nodes = memory_alloc_zeroed(model->node_count, sizeof *balance.nodes);
     bool good = plan_rebalance_check(model, error) &&
+                plan_rebalance_check_emptied(model, request, error) &&
                 plan_rebalance_read_loads(model, plan, loads, error) &&
                 plan_rebalance_choose_nodes(model, request, balance.nodes, error);
     if (good)

@@ -430,3 +430,14 @@ Test(console_rebalance, refuses_what_makes_no_sense)
         expect_plan_refused(
             rebalance(wrong[i].by, wrong[i].weights, wrong[i].threshold), &error, wrong[i].reason);
 }
+
+Test(console_rebalance, a_node_that_is_emptied_meanwhile_does_not_stand_for_its_new_shard)
+{
+    new_cluster("0-5460", "10923-16383");
+    struct plan_rebalance_request *request =
+        plan_rebalance_read(model, NULL, "7001=0", NULL, &error);
+    request->weights[0].node = model->nodes[fake_cluster_find(model, 7004)]->id;
+    expect_plan_refused(
+        plan_rebalance(model, request, &plan, &error), &error, "7004 has become a replica");
+    free(request);
+}
