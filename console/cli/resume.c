@@ -246,6 +246,13 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
                 "%s has keys in slots that it doesn't own, and --back would leave them there. They "
                 "may be outdated, or else the only copy: first follow the advice of slotctl check",
                 finding_node_name(model, i).text);
+        bool is_uncounted =
+            model_node_is_lost(node) || node->strays_unknown || node->hidden_keys_unknown;
+        if (!node->replica && is_uncounted && interrupted_may_have_stranded(model, i))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s may have the only copy of keys that were moved to it, and slotctl can't count "
+                "them. Recover its shard, or allow CLUSTER COUNTKEYSINSLOT, and then try again",
+                finding_node_name(model, i).text);
     }
     return CLI_DONE;
 }

@@ -2,7 +2,9 @@
 #include "console/client/client.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/open_slots.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
 
@@ -220,6 +222,19 @@ struct slot_set interrupted_find_arriving(const struct model *model, int primary
             operation_about_add_arriving(entries.items[i].about, model, primary, &slots);
     operation_file_free_all(&entries);
     return slots;
+}
+
+bool interrupted_may_have_stranded(const struct model *model, int primary)
+{
+    struct slot_set arriving = interrupted_find_arriving(model, primary);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        int owner = model->slots[slot].owner;
+        if (slot_set_has(&arriving, slot) && owner != MODEL_NOBODY && owner != primary &&
+            !open_slots_has(model, slot) && model->nodes[owner]->figures.second_offset > 0 &&
+            recovery_may_run(model, model->nodes[owner], "redis"))
+            return true;
+    }
+    return false;
 }
 
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning)

@@ -6,6 +6,7 @@
 #include "console/model/majority.h"
 #include "console/model/open_slots.h"
 #include "console/model/replica_json.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 #include <string.h>
@@ -39,7 +40,13 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
                 "moved to it. Recover it first, or give up these keys with slotctl fix slots-open "
                 "--accept-loss %u",
                 model_node_name(model, index, name, sizeof name), slot, slot);
-    return true;
+    return !model_node_is_lost(model->nodes[index]) ||
+           !interrupted_may_have_stranded(model, index) ||
+           error_set(error,
+               "%s doesn't answer, and may have the only copy of keys that an unfinished operation "
+               "has moved to it. Recover it first, or give up these keys with slotctl resume "
+               "NUMBER --forget",
+               model_node_name(model, index, name, sizeof name));
 }
 
 /* The other replicas appear to be copies, too. */

@@ -882,3 +882,30 @@ Test(console_interrupted, keys_that_have_moved_are_not_left_behind, CASE_TEST)
     cr_expect(slotctl_printed("already has keys in some of these slots"), "%s", slotctl_output);
     node_expect(target, "2", "DBSIZE");
 }
+
+/* The successor of the source doesn't know of the move, which may have begun. */
+Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *successor = cluster->nodes[1],
+                *target = cluster_add_node(cluster, NULL);
+    int port = node_port(successor);
+    cluster_meet_node(cluster, target);
+    wait_until(20000, node_in_sync(successor, source));
+    slotctl("-p %d wait ok", port);
+    node_expect(target, "OK", "ACL SETUSER default -cluster|setslot");
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(target)), 1);
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, cluster_sees(successor, source, "slave"));
+    node_kill(target);
+    for (int i = 0; i < 2; i++) {
+        const char *command =
+            i == 0 ? "resume 1 --back" : scratch_printf("remove %d", node_port(target));
+        cr_expect_eq(slotctl("-p %d --yes %s", port, command), 1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("may have the only copy of keys"), "%s", slotctl_output);
+    }
+    cr_expect_eq(slotctl("-p %d --yes resume 1 --forget", port), 0, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes remove %d", port, node_port(target)), 0, "%s", slotctl_output);
+}
