@@ -136,14 +136,11 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
         return advice;
     text_print(advice.text, sizeof advice.text,
         "an outdated replica may be elected at any moment (%s). %s%s. If keys are missing "
-        "afterwards, slotctl restore FILE --missing adds them from the copies; --replace also "
-        "restores newer values",
+        "afterwards, slotctl restore FILE --missing adds them from the copies",
         recovery_describe_copy(model, primary, &recovery).text,
         majority_should_stop_election(model, &recovery)
             ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "
-              "replicas now, and undo it when the slots are served. Then run SAVE on them, and "
-              "copy "
-              "their RDB files. "
+              "replicas now, and undo it when the slots are served. "
             : "",
         majority_describe_rescue(node));
     return advice;

@@ -351,13 +351,12 @@ static bool recovery_has_unclaimed_keys(const struct model *model, const struct 
 }
 
 /* Whether a replica that can't serve the keys may still have a file with them: from SHUTDOWN SAVE,
- * or from before a synchronization that has failed. */
+ * or from a synchronization that has failed, which writes a file even without save rules. */
 static bool recovery_may_have_old_file(const struct model *model, const struct model_node *replica)
 {
     if (model_node_is_lost(replica))
         return !recovery_may_have_data(model, replica);
-    return replica->figures.keys == 0 && replica->figures.link_down_for >= 0 &&
-           recovery_disk_of(replica) != RECOVERY_DISK_EMPTY;
+    return replica->figures.keys == 0 && replica->figures.link_down_for >= 0;
 }
 
 /* A node that is only cut off from the others still has its keys in memory. */

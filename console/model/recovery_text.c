@@ -648,7 +648,8 @@ struct finding_text recovery_advise_on_unkillable(const struct model *model, int
     else /* a busy node hides too much to choose between a restart and a takeover now */
         text_print(text.text + len, sizeof text.text - len,
             ". No replica is known to have all its data, and a restart can empty them. So first "
-            "copy its files, and run SAVE on every replica and copy those files, too. After you "
+            "copy the files of the whole shard. Then run SAVE on every replica that has keys, and "
+            "copy those files, too. After you "
             "have stopped it, run slotctl check before it starts again");
     return text;
 }

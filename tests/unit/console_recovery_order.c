@@ -116,6 +116,18 @@ Test(console_recovery_order, no_election_is_stopped_for_a_sibling_that_cannot_be
     cr_expect(strstr(advice, "may be elected") && !strstr(advice, "no-failover"), "%s", advice);
 }
 
+/* SAVE would overwrite the file that a failed synchronization has left. */
+Test(console_recovery_order, the_file_of_an_empty_replica_is_copied_but_not_overwritten)
+{
+    fake_cluster_silence(model, 7004);
+    fake_cluster_set_saving(model, 7005, "", "no");
+    outage_set_replica(model, 0, "master_link_down_since_seconds:20");
+    fake_cluster_silence(model, 7001);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "may be elected") && !strstr(advice, "run SAVE"), "%s", advice);
+    cr_expect(strstr(advice, "7005 (if it has an RDB file)"), "%s", advice);
+}
+
 static bool fix_takes_over(unsigned last_accepted)
 {
     struct slot_set accepted = { { 0 } };
