@@ -24,6 +24,7 @@
 #include "console/model/guard.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
+#include "console/operation/interrupted.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -312,6 +313,11 @@ static void backup_warn_of_slotless_keys(struct cli *cli)
                 "warning: %s has %s, but its shard has no slots, so the backup doesn't include "
                 "them. They may be the only copy: see slotctl check",
                 finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+        else if (model_node_is_lost(node) && interrupted_may_have_stranded(model, i))
+            cli_announce(cli,
+                "warning: %s doesn't answer, so the backup lacks any keys that an unfinished "
+                "operation has moved to it: see slotctl resume",
+                finding_node_name(model, i).text);
     }
 }
 

@@ -4,7 +4,6 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
-#include "console/model/recovery.h"
 #include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
 
@@ -212,26 +211,32 @@ int interrupted_find_restarted(const struct model *model)
     return found;
 }
 
-struct slot_set interrupted_find_arriving(const struct model *model, int primary)
+static struct slot_set interrupted_find_moves(
+    const struct model *model, int primary, bool source_changed)
 {
     struct operation_entries entries;
     struct slot_set slots = { { 0 } };
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         if (!operation_about_is_reached(entries.items[i].about, model))
-            operation_about_add_arriving(entries.items[i].about, model, primary, &slots);
+            operation_about_add_arriving(
+                entries.items[i].about, model, primary, source_changed, &slots);
     operation_file_free_all(&entries);
     return slots;
 }
 
+struct slot_set interrupted_find_arriving(const struct model *model, int primary)
+{
+    return interrupted_find_moves(model, primary, false);
+}
+
 bool interrupted_may_have_stranded(const struct model *model, int primary)
 {
-    struct slot_set arriving = interrupted_find_arriving(model, primary);
+    struct slot_set arriving = interrupted_find_moves(model, primary, true);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int owner = model->slots[slot].owner;
         if (slot_set_has(&arriving, slot) && owner != MODEL_NOBODY && owner != primary &&
-            !open_slots_has(model, slot) && model->nodes[owner]->figures.second_offset > 0 &&
-            recovery_may_run(model, model->nodes[owner], "redis"))
+            !open_slots_has(model, slot))
             return true;
     }
     return false;

@@ -117,8 +117,8 @@ static bool operation_about_is_emptied(
     return true;
 }
 
-void operation_about_add_arriving(
-    const json_t *about, const struct model *model, int primary, struct slot_set *slots)
+void operation_about_add_arriving(const json_t *about, const struct model *model, int primary,
+    bool source_changed, struct slot_set *slots)
 {
     size_t i;
     json_t *step;
@@ -127,6 +127,9 @@ void operation_about_add_arriving(
         const char *name = json_string_value(json_object_get(step, "step")),
                    *target = json_string_value(json_object_get(step, "node"));
         struct slot_set moved = operation_about_slots(step);
+        int source = operation_about_find(model, json_string_value(json_object_get(step, "peer")));
+        if (source_changed && source != MODEL_NOBODY)
+            slot_set_subtract(&moved, &model->nodes[source]->slots);
         if (name != NULL && strcmp(name, "move") == 0 &&
             operation_about_find_primary(model, about, target) == primary)
             slot_set_add_all(slots, &moved);

@@ -905,6 +905,8 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
         cr_expect_eq(slotctl("-p %d --yes %s", port, command), 1, "%s", slotctl_output);
         cr_expect(slotctl_printed("may have the only copy of keys"), "%s", slotctl_output);
     }
+    slotctl("-p %d --yes backup %s", port, scratch_path("backup"));
+    cr_expect(slotctl_printed("so the backup lacks any keys"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1 --forget", port), 0, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes remove %d", port, node_port(target)), 0, "%s", slotctl_output);
