@@ -114,9 +114,8 @@ static const char *majority_describe_rescue(const struct model_node *primary)
                "nodes again: it then deletes the writes that its successor lacks";
     if (recovery_may_be_running(primary))
         return "If the primary hangs or is cut off, don't kill it: block its connections to the "
-               "other nodes, and run SAVE on it once it answers. If its host is down, "
-               "copy its files, and keep it from starting again until slotctl check advises the "
-               "start";
+               "other nodes, and run SAVE on it once it answers. If its host is down, copy its "
+               "files, and keep it from starting again until slotctl check advises the start";
     return "Copy the primary's files, and keep it from starting again, even by a service manager, "
            "until slotctl check advises the start";
 }

@@ -649,7 +649,7 @@ struct finding_text recovery_advise_on_unkillable(const struct model *model, int
         text_print(text.text + len, sizeof text.text - len,
             ". No replica is known to have all its data, and a restart can empty them. So first "
             "copy the files of the whole shard. Then run SAVE on every replica that has keys, and "
-            "copy those files, too. After you "
-            "have stopped it, run slotctl check before it starts again");
+            "copy those files, too. After you have stopped it, run slotctl check before it starts "
+            "again");
     return text;
 }
