@@ -135,7 +135,7 @@ Test(last_copy_successor, replica_does_not_copy_a_former_primary_that_follows_an
     wait_until(20000, node_log_has(late, "that node has become a replica"));
     node_expect(late, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
     /* With unanswered pings, the old links would stay silent until it is too late to take over. */
-    node_text(late, "DEBUG CLUSTERLINK KILL ALL ALL");
+    node_expect(late, "OK", "DEBUG CLUSTERLINK KILL ALL %s", node_id(copy));
     wait_until(20000, node_has_role(late, "master"));
     cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
 }
