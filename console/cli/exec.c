@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Follows the node's own error, which suggests that command. */
+/* Appended to the UNKILLABLE error, which suggests SHUTDOWN NOSAVE. */
 static const char exec_unkillable_warning[] =
     " Warning: SHUTDOWN NOSAVE loses all data that the node hasn't saved, and after a restart, its "
     "replicas could lose that data, too. First follow the advice of slotctl check.";

@@ -244,7 +244,7 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
         if (!node->replica && (node->hidden_keys > 0 || model_node_count_strays(node, &closed) > 0))
             return cli_fail(cli, CLI_PROBLEM,
                 "%s has keys in slots that it doesn't own, and --back would leave them there. They "
-                "may be outdated, or else the only copy: first follow the advice of slotctl check",
+                "may be outdated, but they may also be the only copy, so first run slotctl check",
                 finding_node_name(model, i).text);
         bool is_uncounted =
             model_node_is_lost(node) || node->strays_unknown || node->hidden_keys_unknown;

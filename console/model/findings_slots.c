@@ -673,8 +673,8 @@ static void findings_find_open(
 }
 
 static const char findings_discard_advice[] =
-    "send that node CLUSTER SETSLOT SLOT IMPORTING OWNER-ID, then ASKING and DEL for each key, and "
-    "run slotctl fix; keys that exist only in the copy are lost";
+    "run CLUSTER SETSLOT SLOT IMPORTING OWNER-ID on that node, then ASKING and DEL for each key, "
+    "and finally slotctl fix; keys that exist only in the copy will be lost";
 
 /* For a former replica. Unlike leftovers, its slots appear neither in INFO nor in CLUSTER NODES. */
 static void findings_advise_on_old_copy(

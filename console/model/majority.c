@@ -110,14 +110,14 @@ static bool majority_should_stop_election(
 static const char *majority_describe_rescue(const struct model_node *primary)
 {
     if (model_node_responds(primary))
-        return "Run SAVE on the primary, and copy its RDB file, before it can reach the other "
-               "nodes again: it then deletes the writes that its successor lacks";
+        return "Run SAVE on the primary and copy its RDB file before it rejoins the cluster, "
+               "because it will then discard any writes that its successor lacks";
     if (recovery_may_be_running(primary))
         return "If the primary hangs or is cut off, don't kill it: block its connections to the "
                "other nodes, and run SAVE on it once it answers. If its host is down, copy its "
-               "files, and keep it from starting again until slotctl check advises the start";
-    return "Copy the primary's files, and keep it from starting again, even by a service manager, "
-           "until slotctl check advises the start";
+               "files, and keep it stopped until slotctl check tells you to start it";
+    return "Copy the primary's files, and keep it from starting again (disable automatic restarts) "
+           "until slotctl check tells you to start it";
 }
 
 struct recovery_backup majority_advise_on_election(const struct model *model, int primary)
@@ -139,7 +139,7 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
         recovery_describe_copy(model, primary, &recovery).text,
         majority_should_stop_election(model, &recovery)
             ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "
-              "replicas now, and undo it when the slots are served. "
+              "replicas now, and set it back to no once the slots are served. "
             : "",
         majority_describe_rescue(node));
     return advice;

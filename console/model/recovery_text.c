@@ -645,11 +645,11 @@ struct finding_text recovery_advise_on_unkillable(const struct model *model, int
             "replica, which loses only the writes that it hasn't received: slotctl failover %s "
             "--force",
             finding_node_name(model, recovery.replica).text);
-    else /* a busy node hides too much to choose between a restart and a takeover now */
+    else /* too little is known about a busy node to choose between a restart and a takeover */
         text_print(text.text + len, sizeof text.text - len,
-            ". No replica is known to have all its data, and a restart can empty them. So first "
-            "copy the files of the whole shard. Then run SAVE on every replica that has keys, and "
-            "copy those files, too. After you have stopped it, run slotctl check before it starts "
+            ". No replica is known to have all its data, and a restart can empty the replicas. So "
+            "first copy the files of all nodes of the shard. Then run SAVE on every replica that "
+            "has keys, and copy the new files, too. Run slotctl check before you start the node "
             "again");
     return text;
 }

@@ -21,8 +21,8 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 int interrupted_find_restarted(const struct model *model);
 /* The slots that unfinished operations were moving to the shard of this primary. */
 struct slot_set interrupted_find_arriving(const struct model *model, int primary);
-/* Whether this primary may have keys of such a slot that no node reports as open, because the
- * source has been replaced: Redis doesn't tell its replicas of a move. */
+/* Whether an unfinished move may have left keys on this primary although no node reports their slot
+ * as open. That happens if the source has been replaced: Redis doesn't replicate SETSLOT. */
 bool interrupted_may_have_stranded(const struct model *model, int primary);
 /* Whether keys that the operation has moved may have been lost with their target, before a replica
  * had them. If so, sets the warning. */

@@ -43,9 +43,9 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     return !model_node_is_lost(model->nodes[index]) ||
            !interrupted_may_have_stranded(model, index) ||
            error_set(error,
-               "%s doesn't answer, and may have the only copy of keys that an unfinished operation "
-               "has moved to it. Recover it first, or give up these keys with slotctl resume "
-               "NUMBER --forget",
+               "%s doesn't answer, and may have the only copy of keys from an unfinished move. "
+               "Recover it first. To remove it anyway, find the move with slotctl resume, and "
+               "then run slotctl resume NUMBER --forget",
                model_node_name(model, index, name, sizeof name));
 }
 

@@ -314,9 +314,9 @@ bool plan_risks_check_leftovers(
     return true;
 }
 
-/* Nothing shows that such keys haven't been deleted at the owner since. But if an unfinished move
- * may have brought them, there is only a warning: a Redis replica doesn't know of that move when it
- * takes over. */
+/* Whether the target already has keys in these slots, which clients may have deleted at the owner
+ * since. If an unfinished move may have put them there, this only adds a warning to the plan: a
+ * Redis replica that takes over doesn't report such slots as open. */
 static bool plan_risks_has_strays(
     struct plan *plan, const struct model *model, int index, const struct slot_set *slots)
 {
@@ -332,7 +332,8 @@ static bool plan_risks_has_strays(
             return true;
         plan_note(plan,
             "warning: %s already has keys in some of these slots. Unless they are from the "
-            "interrupted move, they may be outdated, and deleted keys come back: see slotctl check",
+            "interrupted move, they may be outdated, and deleted keys can reappear: see slotctl "
+            "check",
             finding_node_name(model, index).text);
     }
     return slot_set_overlaps(slots, &node->leftovers);
@@ -371,8 +372,8 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
         if (!move.step->resumed && plan_risks_has_strays(plan, model, to, move.step->slots)) {
             plan_free(plan);
             return error_set(error,
-                "%s already has keys in some of these slots. They would become visible, and "
-                "may be outdated, or else the only copy: first follow the advice of slotctl check",
+                "%s already has keys in some of these slots, which would become visible. They may "
+                "be outdated, but they may also be the only copy, so first run slotctl check",
                 finding_node_name(model, to).text);
         }
         if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {
@@ -386,7 +387,7 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             (model->nodes[to]->strays_unknown || model->nodes[to]->hidden_keys_unknown))
             plan_note(plan,
                 "warning: slotctl couldn't count the keys that %s has in slots that it doesn't "
-                "own. If it has an outdated copy of these slots, deleted keys come back",
+                "own. If it has an outdated copy of these slots, deleted keys can reappear",
                 finding_node_name(model, to).text);
         plan_risks_note_absent_replicas(plan, model, to);
     }

@@ -95,8 +95,9 @@ static void step_failover_on_pinged(
     if (step_request_is_busy(error))
         step_failover_fail(operation,
             "a script started just as the failover began, and the primary may crash when the "
-            "script ends. Don't let the primary restart before its replica has taken over. Or run "
-            "this failover with --force now, which loses the script's writes");
+            "script ends. Don't let the primary restart before its replica has taken over. "
+            "Alternatively, repeat this failover with --force now, which loses the script's "
+            "writes");
     else
         step_failover_order(operation);
 }

@@ -217,11 +217,10 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
         return "Valkey would delete any keys in the slots of other shards, and CLUSTER "
                "COUNTKEYSINSLOT couldn't count them: try again, and add "
                "--accept-loss if that fails, too";
-    return "a primary that could become a replica may have keys in slots that it doesn't own, "
-           "which "
-           "would be deleted. They can't be counted, because it doesn't answer SELECT or CLUSTER "
-           "COUNTKEYSINSLOT, or has keys in more than 64 databases; slotctl check may show the "
-           "cause";
+    return "a primary that could become a replica may have keys in slots that it doesn't own, and "
+           "these would be deleted. slotctl can't count them, because the node doesn't answer "
+           "SELECT or CLUSTER COUNTKEYSINSLOT, or has keys in more than 64 databases; slotctl "
+           "check may show the cause";
 }
 
 /* Redis can't report its hidden keys while it migrates or trims slots, so the last slot waits. */

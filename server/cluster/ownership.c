@@ -23,9 +23,9 @@
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
  *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
  *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
- *     in other shards' slots of a replica that takes over, unless it is importing them, if it
- *     hasn't synchronized with the primary, or if the keys have stayed since the slot left the
- *     shard: then it has missed their move.
+ *     in other shards' slots of a replica that takes over, unless it is importing them, in two
+ *     cases: it hasn't synchronized with the primary, or it was disconnected while the slot was
+ *     moved out of the shard.
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
@@ -580,7 +580,7 @@ static void ownership_drop_empty_leftovers(struct cluster *cluster)
             ownership_set_leftover(cluster, slot, false);
 }
 
-/* Keys that arrive later belong to an import. */
+/* Once a departed slot is empty or importing, any keys in it come from a new move. */
 static void ownership_drop_empty_departed(struct cluster *cluster)
 {
     struct ownership *slots = &cluster->slots;

@@ -290,16 +290,16 @@ static void persistence_keep_newer_dump(void)
     free(path);
 }
 
-/* A primary that starts with older data can make its replicas delete theirs. And a base fits only
- * its own increments. */
+/* A primary that starts with older data can make its replicas delete theirs. And an AOF base is
+ * valid only with the incremental files that were written after it. */
 static void persistence_log_recovery(void)
 {
     log_write(LOG_WARNING,
         "The data could not be loaded. If a file is damaged and another node has the data, first "
-        "make sure that the other node is the primary. Then move this node's RDB and append-only "
-        "files aside, and let it synchronize as a replica. If no node has the data, keep a copy of "
-        "the files, and repair them or restore all data files from one backup. Never combine "
-        "append-only files from different nodes or backups");
+        "promote that node, unless it is already the primary. Then move this node's RDB and "
+        "append-only files aside, and let it synchronize as a replica. If no other node has the "
+        "data, back up the files, and then either repair them or restore all data files from one "
+        "backup. Never combine append-only files from different nodes or backups");
 }
 
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A
