@@ -64,10 +64,11 @@ static const struct finding_row findings_of_silence[] = {
 
 /* The order in which kinds are checked. A cause has to be found before its effects. Among findings
  * of equal severity, earlier kinds are shown first. */
-static const struct finding_row *const findings_tables[] = { findings_of_silence, findings_of_slots,
-    findings_of_data, findings_of_nodes, findings_of_gossip, findings_of_certificates,
-    findings_of_writes, findings_of_replicas, findings_of_clients, findings_of_limits,
-    findings_of_settings, findings_of_reach, findings_of_migrations };
+static const struct finding_row *const findings_tables[] = { findings_of_silence,
+    findings_of_hidden_keys, findings_of_slots, findings_of_misplaced_keys, findings_of_data,
+    findings_of_nodes, findings_of_gossip, findings_of_certificates, findings_of_writes,
+    findings_of_replicas, findings_of_clients, findings_of_limits, findings_of_settings,
+    findings_of_reach, findings_of_migrations };
 
 enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 

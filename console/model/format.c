@@ -187,6 +187,11 @@ struct format_slots format_slots(const struct slot_set *set)
     return slots;
 }
 
+const char *format_slots_are(const struct slot_set *set)
+{
+    return slot_set_count(set) == 1 ? "is" : "are";
+}
+
 void format_ranges(const struct slot_set *set, unsigned most, struct buffer *out)
 {
     unsigned first = 0, last, count = 0;

@@ -44,6 +44,8 @@ struct format_slots {
     char text[128];
 };
 struct format_slots format_slots(const struct slot_set *set);
+/* The verb that follows them: "is" or "are". */
+const char *format_slots_are(const struct slot_set *set);
 
 /* Appends "0-99,200", the slots of the set: at most `most` ranges, and ",..." if there are more. 0:
  * all. */

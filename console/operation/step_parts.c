@@ -74,7 +74,7 @@ static struct finding_text step_parts_describe_unreached(
         text_print(text.text, sizeof text.text, "%s", otherwise);
     else
         text_print(text.text, sizeof text.text, "; %s %s still open", format_slots(&open).text,
-            slot_set_count(&open) == 1 ? "is" : "are");
+            format_slots_are(&open));
     return text;
 }
 
@@ -93,8 +93,8 @@ static void step_parts_write_state(struct operation *operation)
                 move->open_keys == 1 ? "" : "s");
         if (!slot_set_is_empty(&move->open))
             buffer_printf(&open, "; %s %s open: %s migrating, %s importing, %s",
-                format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are",
-                source, target, moved);
+                format_slots(&move->open).text, format_slots_are(&move->open), source, target,
+                moved);
         if (!slot_set_is_empty(&move->half_rolled_back))
             buffer_printf(&half, "; %s %s not moved, but %s may still be in the importing state",
                 format_slots(&move->half_rolled_back).text,

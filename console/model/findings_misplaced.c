@@ -1,0 +1,391 @@
+/* Keys that are, or may be, on a node that doesn't own their slot: open slots and stray keys. */
+#include "console/model/findings.h"
+
+#include "common/text.h"
+#include "console/model/format.h"
+#include "console/model/key_count.h"
+#include "console/model/model.h"
+#include "console/model/open_slots.h"
+#include "console/model/recovery.h"
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    STRAY_MS = 2000, /* after a change of slot or role, other nodes' views show it first */
+    OPEN_MS = 3000,  /* most slot moves finish sooner */
+    UNDER_WAY_MS = 5000,
+};
+
+/* --- open slots --- */
+
+/* Open slots with the same source and target are one finding. */
+static bool findings_is_same_move(const struct model_slot *a, const struct model_slot *b)
+{
+    return a->owner == b->owner && a->migrating_to == b->migrating_to &&
+           a->importing_at == b->importing_at && a->source == b->source;
+}
+
+/* What became of the node to which the slot was moving; empty: it is a primary that answers. */
+static struct finding_text findings_target_state(
+    const struct model *model, const struct model_slot *slot)
+{
+    struct finding_text state = { "" };
+    const struct model_node *node = model->nodes[open_slots_named_target(slot)];
+    if (node->replica) {
+        snprintf(state.text, sizeof state.text, ", which is now a replica of %.64s",
+            finding_node_name(model, model_find_id(model, &node->primary)).text);
+    } else if (model_node_is_lost(node)) {
+        snprintf(state.text, sizeof state.text, ", which %.180s", finding_node_state(node).text);
+    }
+    return state;
+}
+
+/* While a slot is importing, Redis doesn't notice that a replica has taken over from its owner. So
+ * the node sees a slot that no node serves, and refuses all commands. */
+static bool findings_stops_importer(const struct model *model, unsigned slot)
+{
+    int importer = model->slots[slot].importing_at;
+    if (importer == MODEL_NOBODY || !model->slots[slot].served ||
+        !model->nodes[importer]->has_view || model->nodes[importer]->says_ok)
+        return false;
+    const struct model_view *view = &model->nodes[importer]->view;
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *owner = view->lines[i].node;
+        for (size_t r = 0; r < owner->range_count; r++)
+            if (owner->ranges[r].first <= slot && slot <= owner->ranges[r].last)
+                return (owner->flags & NODE_FAIL) != 0;
+    }
+    return true;
+}
+
+/* Why a copy of the owner's slots may be, or become, the only one; NULL: there is no such reason.
+ * INFO doesn't say which slots are being exported, and an export that a restart or a failover has
+ * interrupted is resumed only when the cluster is up. */
+static const char *findings_why_copy_is_needed(const struct model_node *owner)
+{
+    if (model_node_is_lost(owner) || !finding_has_figures(owner))
+        return "doesn't answer, so this may be the only copy";
+    if (owner->figures.loading || !owner->says_ok)
+        return "isn't serving its slots, so this may be the only copy";
+    if (owner->figures.exporting_slots > 0 || owner->figures.export_memory > 0)
+        return "is still migrating slots, and may delete its own keys when that ends";
+    return NULL;
+}
+
+/* Withdraws the repair if it is too early to choose. Returns whether it is. */
+static bool findings_advise_keeping(
+    struct finding *finding, const struct model *model, int64_t copied)
+{
+    struct format keys;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int owner = model->slots[s].owner;
+        const char *why = slot_set_has(finding->slots, s)
+                              ? findings_why_copy_is_needed(model->nodes[owner])
+                              : NULL;
+        if (why == NULL)
+            continue;
+        finding->repair = REPAIR_NONE;
+        finding_advise(finding, "wait, and keep the copy%s%s%s: %s %s", copied > 0 ? " (" : "",
+            copied > 0 ? format_keys(&keys, copied) : "", copied > 0 ? ")" : "",
+            finding_node_name(model, owner).text, why);
+        return true;
+    }
+    return false;
+}
+
+/* Only the user can know whether the owner has deleted the keys that it lacks, or has lost them.
+ * copied: the keys of the finding's slots at the holder; 0: not counted. */
+static void findings_advise_on_leftovers(
+    struct finding *finding, const struct model *model, int holder, int64_t copied)
+{
+    char command[sizeof finding->advice], counts[200] = "";
+    struct finding_text name = finding_node_name(model, holder);
+    struct format copied_text, owned_text;
+    if (findings_advise_keeping(finding, model, copied))
+        return;
+    int64_t owned = model_key_count_sum(model, finding->slots);
+    if (copied > 0 && owned >= 0)
+        text_print(counts, sizeof counts, "the copy has %s, and the owner has %s. ",
+            format_keys(&copied_text, copied), format_keys(&owned_text, owned));
+    memcpy(command, finding->advice, sizeof command);
+    bool has_flushslot = !model->nodes[holder]->imported_keys_are_from_rdb;
+    finding_advise(finding,
+        "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
+        "the merge stops at a key whose value differs. To discard it, run %s on %s for each %s, "
+        "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost. "
+        "For the affected slots, see %s on %s",
+        counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
+        has_flushslot ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists",
+        has_flushslot ? "cluster_leftover_slots in INFO" : "CLUSTER NODES", name.text);
+}
+
+/* If the owner is down, the holder's keys have been counted only as strays. */
+static int64_t findings_count_open_keys(
+    const struct model *model, int holder, const struct slot_set *set)
+{
+    int64_t keys = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        keys += slot_set_has(set, s) ? model->open_keys[s] : 0;
+    return keys > 0 ? keys : model_node_count_strays(model->nodes[holder], set);
+}
+
+/* Whether keys of these open slots have moved to a node that doesn't serve them: only one end knows
+ * of the move, so clients are either not sent there, or are sent back. */
+static bool findings_strands_keys(
+    const struct model *model, const struct slot_set *set, unsigned first)
+{
+    const struct model_slot *slot = &model->slots[first];
+    int target = open_slots_target(model, first);
+    return target != MODEL_NOBODY && target != slot->owner &&
+           slot->migrating_to != slot->importing_at && !open_slots_is_leftover(model, first) &&
+           findings_count_open_keys(model, target, set) > 0;
+}
+
+static void findings_advise_on_lost_target(
+    struct finding *finding, const struct model *model, int target)
+{
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "first recover the shard of %s, which may have the only copy of some keys. Then run %s",
+        finding_node_name(model, target).text, command);
+    finding->clients = "commands fail for keys that have moved, and for new keys";
+}
+
+/* Extends the text if keys of the open slot are at risk, or may be lost already. */
+static void findings_add_open_risk(
+    struct finding *finding, const struct model *model, unsigned slot)
+{
+    size_t len = strlen(finding->text);
+    int replica = open_slots_unaware_replica(model, slot);
+    if (replica != MODEL_NOBODY) {
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; replica %s doesn't know of the import, so a failover to it would delete the keys "
+            "that have arrived",
+            finding_node_name(model, replica).text);
+    } else if (open_slots_may_have_lost_keys(model, slot)) {
+        char command[sizeof finding->advice];
+        struct finding_text name = finding_node_name(model, open_slots_target(model, slot));
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; if %s took over during the move, it may have deleted the keys that had arrived",
+            name.text);
+        memcpy(command, finding->advice, sizeof command);
+        finding_advise(finding,
+            "if the former primary of %s is still down, copy its files before you start it: "
+            "slotctl restore FILE --missing restores keys from an RDB file. To finish the move: %s",
+            name.text, command);
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "commands fail for keys that have moved, and for new keys";
+    }
+}
+
+static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
+    const struct model *model, const struct slot_set *set, unsigned first)
+{
+    const struct model_slot *slot = &model->slots[first];
+    const char *pronoun = slot_set_count(set) == 1 ? "it" : "them";
+    struct finding *finding;
+    if (slot->source != MODEL_NOBODY && slot->migrating_to != MODEL_NOBODY) {
+        struct finding_text state = findings_target_state(model, slot);
+        bool half = state.text[0] == '\0' && slot->importing_at == MODEL_NOBODY;
+        finding = finding_add(findings, row, model, MODEL_NOBODY,
+            "%s %s open: %s is migrating %s to %s%s", format_slots(set).text, format_slots_are(set),
+            finding_node_name(model, slot->source).text, pronoun,
+            finding_node_name(model, slot->migrating_to).text,
+            half ? ", which is not importing" : state.text);
+    } else if (open_slots_is_leftover(model, first)) {
+        finding = finding_add(findings, row, model, MODEL_NOBODY,
+            "%s %s open: %s has a copy that may be outdated, because %s has been serving %s",
+            format_slots(set).text, format_slots_are(set),
+            finding_node_name(model, slot->importing_at).text,
+            finding_node_name(model, slot->owner).text, pronoun);
+    } else {
+        finding = finding_add(findings, row, model, MODEL_NOBODY,
+            "%s %s open: %s is importing %s, but no node is migrating %s there%s",
+            format_slots(set).text, format_slots_are(set),
+            finding_node_name(model, slot->importing_at).text, pronoun, pronoun,
+            findings_stops_importer(model, first) ? ", so it doesn't see the new owner" : "");
+    }
+    if (findings_stops_importer(model, first)) {
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "all commands to the importing node fail with CLUSTERDOWN";
+    } else if (findings_strands_keys(model, set, first)) {
+        size_t len = strlen(finding->text);
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; clients can't access the keys that have moved");
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "the keys that have moved appear to be missing, or their commands fail";
+    }
+    finding_set_slots(finding, set);
+    int target = open_slots_named_target(slot);
+    finding->cause = finding_explaining(findings, &model->nodes[target]->id);
+    finding_set_repair(finding, model, REPAIR_FINISH_MOVE, MODEL_NOBODY);
+    if (open_slots_is_leftover(model, first))
+        findings_advise_on_leftovers(finding, model, slot->importing_at,
+            findings_count_open_keys(model, slot->importing_at, set));
+    else if (open_slots_lost_target(model, first) != MODEL_NOBODY)
+        findings_advise_on_lost_target(finding, model, open_slots_lost_target(model, first));
+    else
+        findings_add_open_risk(finding, model, first);
+    return finding;
+}
+
+/* Whether keys have left the slot recently: a large slot may take a long time. Keys also expire or
+ * are deleted, so both ends must know of the move, and the source must be running MIGRATE. */
+static bool findings_is_under_way(const struct model *model, unsigned slot)
+{
+    int source = model->slots[slot].source;
+    if (source == MODEL_NOBODY || model->slots[slot].migrating_to == MODEL_NOBODY ||
+        model->slots[slot].importing_at != model->slots[slot].migrating_to ||
+        model->nodes[source]->figures.migrate_sockets == 0)
+        return false;
+    const struct model_migration *migration =
+        &model->nodes[source]->migrations[slot % MODEL_MIGRATIONS];
+    return migration->slot == slot && migration->changed_at != 0 &&
+           model->merged_at - migration->changed_at < UNDER_WAY_MS;
+}
+
+static void findings_find_open(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct slot_set listed = { { 0 } };
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (!open_slots_has(model, s) || slot_set_has(&listed, s))
+            continue;
+        struct slot_set set = { { 0 } };
+        bool under_way = findings_is_under_way(model, s);
+        for (unsigned t = s; t < SLOT_COUNT; t++) {
+            if (open_slots_has(model, t) && findings_is_under_way(model, t) == under_way &&
+                open_slots_is_leftover(model, t) == open_slots_is_leftover(model, s) &&
+                findings_is_same_move(&model->slots[s], &model->slots[t])) {
+                slot_set_add(&set, t);
+                slot_set_add(&listed, t);
+            }
+        }
+        findings_add_open(findings, row, model, &set, s)->under_way = under_way;
+    }
+}
+
+/* --- stray keys --- */
+
+static const char findings_discard_advice[] =
+    "run CLUSTER SETSLOT SLOT IMPORTING OWNER-ID on that node, then ASKING and DEL for each key, "
+    "and finally slotctl fix; keys that exist only in the copy will be lost";
+
+/* For a former replica. Unlike leftovers, its slots appear neither in INFO nor in CLUSTER NODES. */
+static void findings_advise_on_old_copy(
+    struct finding *finding, const struct model *model, int64_t keys)
+{
+    char command[sizeof finding->advice];
+    if (findings_advise_keeping(finding, model, keys))
+        return;
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "%s was a replica in the owner's shard. To merge the copy, run %s --merge SLOTS; no key is "
+        "lost, but deleted keys reappear. To discard it, %s",
+        finding->name, command, findings_discard_advice);
+}
+
+/* For Redis or Valkey after a promotion or a restart: they don't record where keys have come
+ * from. */
+static void findings_advise_on_unknown_copy(struct finding *finding)
+{
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "run %s, which loses no key. But if %s has these keys from an old file, or missed their "
+        "move as a replica, deleted keys reappear. To discard the copy instead, %s",
+        command, finding->name, findings_discard_advice);
+}
+
+/* outdated: the keys of open_slots_has_old_copy, or else the node's other strays. */
+static void findings_add_stray_keys(struct findings *findings, const struct finding_row *row,
+    const struct model *model, int index, bool outdated)
+{
+    const struct model_node *node = model->nodes[index];
+    struct slot_set set = { { 0 } };
+    int64_t keys = 0;
+    for (size_t k = 0; k < node->stray_count; k++) {
+        unsigned slot = node->strays[k].slot;
+        const struct model_slot *state = &model->slots[slot];
+        if (state->owner == index || state->owner == MODEL_NOBODY || state->denied ||
+            state->second_owner == index || open_slots_has(model, slot) ||
+            (!state->served && recovery_find_successor(model, state->owner) == index))
+            continue; /* the repair of that finding covers these keys */
+        if (open_slots_has_old_copy(model, index, slot) != outdated)
+            continue;
+        slot_set_add(&set, slot);
+        keys += node->strays[k].keys;
+    }
+    if (keys == 0)
+        return;
+    struct format count;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s has %s in %s, which it doesn't own: %s%s", finding_node_name(model, index).text,
+        format_keys(&count, keys), format_slots(&set).text,
+        outdated    ? "this copy may be outdated"
+        : keys == 1 ? "clients can't access it"
+                    : "clients can't access them",
+        model_node_deletes_strays_if_promoted(node)
+            ? ", and a restart or failover deletes such keys"
+        : model_node_deletes_strays(node) ? ", and a restart deletes such keys"
+                                          : "");
+    finding_set_slots(finding, &set);
+    finding_set_repair(finding, model, REPAIR_MOVE_KEYS, index);
+    if (outdated && slot_set_overlaps(&set, &node->leftovers))
+        findings_advise_on_leftovers(finding, model, index, keys);
+    else if (outdated)
+        findings_advise_on_old_copy(finding, model, keys);
+    else if (!model_node_is_slotd(node) && node->figures.second_offset > 0)
+        findings_advise_on_unknown_copy(finding);
+}
+
+/* Known only after a count of all keys, see key_count.h. */
+static void findings_find_stray_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (model->nodes[i]->replica) /* it was the primary when they were counted */
+            continue;
+        findings_add_stray_keys(findings, row, model, i, false);
+        findings_add_stray_keys(findings, row, model, i, true);
+    }
+}
+
+/* Its repair opens the slots, after which the keys are counted and moved like any others. It comes
+ * first, because the other repairs need to know where keys are. */
+static void findings_find_hidden_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct format keys;
+        if (node->replica || node->hidden_keys == 0 || model_node_is_lost(node))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s has %s in slots that it doesn't own: clients can't access such keys, and a "
+            "restart deletes them",
+            finding_node_name(model, i).text, format_keys(&keys, node->hidden_keys));
+        finding_set_repair(finding, model, REPAIR_REVEAL_KEYS, i);
+        finding_advise(finding,
+            "they may be the only copy, as after an interrupted move, or an outdated one, as after "
+            "a failover during an atomic migration. To merge them, run %s fix keys-hidden "
+            "slots-open --merge all; no key is lost, but deleted keys reappear. To discard them, "
+            "run TRIMSLOTS on %s for the slots that it neither owns nor imports",
+            finding_command(model, node).text, finding->name);
+    }
+}
+
+const struct finding_row findings_of_hidden_keys[] = {
+    { "keys-hidden", FINDING_PROBLEM, 0, findings_find_hidden_keys,
+        "these keys appear to be missing", FINDING_AT_NODE },
+    { NULL },
+};
+
+const struct finding_row findings_of_misplaced_keys[] = {
+    { "slots-open", FINDING_WARNING, OPEN_MS, findings_find_open, "only some extra redirects (ASK)",
+        FINDING_IN_SLOTS },
+    { "keys-elsewhere", FINDING_WARNING, STRAY_MS, findings_find_stray_keys,
+        "these keys appear to be missing", FINDING_IN_SLOTS },
+    { NULL },
+};
