@@ -120,18 +120,32 @@ static const char *majority_describe_rescue(const struct model_node *primary)
            "until slotctl check tells you to start it";
 }
 
-struct recovery_backup majority_advise_on_election(const struct model *model, int primary)
+/* As majority_elects_outdated(). If so, sets `recovery` for the replica that would be elected. */
+static bool majority_find_election(
+    const struct model *model, int primary, struct recovery *recovery)
 {
-    struct recovery_backup advice = { "" };
     const struct model_node *node = model->nodes[primary];
     int replica = majority_find_outdated(model, primary, true);
     if (replica == MODEL_NOBODY || model->nodes[replica]->figures_at == 0 ||
         node->address.port == 0 /* it is never suspected */ ||
         !takeover_can_be_elected(model, node))
-        return advice;
-    struct recovery recovery = recovery_find(model, primary, replica);
-    if (recovery.copy == RECOVERY_FULL_COPY || (recovery.has_ended && recovery.other_count == 0 &&
-                                                   recovery_disk_of(node) == RECOVERY_DISK_EMPTY))
+        return false;
+    *recovery = recovery_find(model, primary, replica);
+    bool has_no_other_copy = recovery->has_ended && recovery->other_count == 0 &&
+                             recovery_disk_of(node) == RECOVERY_DISK_EMPTY;
+    return recovery->copy != RECOVERY_FULL_COPY && !has_no_other_copy;
+}
+
+bool majority_elects_outdated(const struct model *model, int primary)
+{
+    return majority_find_election(model, primary, &(struct recovery){ 0 });
+}
+
+struct recovery_backup majority_advise_on_election(const struct model *model, int primary)
+{
+    struct recovery_backup advice = { "" };
+    struct recovery recovery;
+    if (!majority_find_election(model, primary, &recovery))
         return advice;
     text_print(advice.text, sizeof advice.text,
         "an outdated replica may be elected at any moment (%s). %s%s. If keys are missing "
@@ -141,7 +155,7 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
             ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "
               "replicas now, and set it back to no once the slots are served. "
             : "",
-        majority_describe_rescue(node));
+        majority_describe_rescue(model->nodes[primary]));
     return advice;
 }
 

@@ -25,8 +25,10 @@ bool majority_endangers_others(
  * the majority. False: no other shard is at risk. */
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
-/* If the majority is about to elect a replica of this lost primary that lacks keys which may exist
- * elsewhere, says how to keep them; otherwise the text is empty. */
+/* Whether the majority is about to elect a replica of this lost primary that lacks keys which may
+ * exist elsewhere. */
+bool majority_elects_outdated(const struct model *model, int primary);
+/* If so, says how to keep those keys; otherwise the text is empty. */
 struct recovery_backup majority_advise_on_election(const struct model *model, int primary);
 /* Whether it is safe to run a repair on this node that can restore a vote, such as CLUSTER MEET or
  * SCRIPT KILL. If another shard could then elect a stale replica, the error says what to do. */

@@ -33,8 +33,7 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
             "other nodes have just heard from %s, so it may still accept writes: check the network",
             primary_name.text);
     else if (left_ms > 0 && takeover_can_be_elected(model, primary) &&
-             recovery_has_candidate(model, index) &&
-             majority_advise_on_election(model, index).text[0] == '\0')
+             recovery_has_candidate(model, index) && !majority_elects_outdated(model, index))
         text_print(advice.text, sizeof advice.text,
             "if %s stays down, the other primaries will elect a replica within %s",
             primary_name.text, format_duration(&left, left_ms));
