@@ -299,8 +299,8 @@ static void plan_rebalance_with(
     free(calls);
 }
 
-/* Another operation may have emptied the node since the request was read. Its weight would then
- * apply to the shard that it has joined. */
+/* An emptied node becomes a replica. If its weight applied to the shard that it has joined, a
+ * repeated or concurrent command would empty that shard, too. */
 static bool plan_rebalance_check_emptied(
     const struct model *model, const struct plan_rebalance_request *request, struct error *error)
 {
@@ -308,7 +308,8 @@ static bool plan_rebalance_check_emptied(
         int named = model_find_id(model, &request->weights[i].node);
         if (request->weights[i].weight == 0 && named != MODEL_NOBODY &&
             model->nodes[named]->replica)
-            return error_set(error, "--weight: %s has become a replica, and has no slots",
+            return error_set(error,
+                "--weight: %s is a replica, and has no slots. To empty its shard, name its primary",
                 finding_node_name(model, named).text);
     }
     return true;

@@ -37,12 +37,7 @@ static bool plan_rebalance_read_weight(
         return error_set(error,
             "--weight: the weight of %.*s must be a number from 0 to %d, not \"%.*s\"",
             BYTES_SHOWN(name, 80), WEIGHT_MAX, BYTES_SHOWN(number, 40));
-    /* An emptied node becomes a replica, so a repeated command would empty its new shard, too. */
-    return weight->weight > 0 || !model->nodes[node]->replica ||
-           error_set(error,
-               "--weight: %.*s is a replica, and has no slots. To empty its shard, name its "
-               "primary",
-               BYTES_SHOWN(name, 80));
+    return true;
 }
 
 /* Whether the last weight is for a shard that no earlier weight names. */

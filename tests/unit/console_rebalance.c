@@ -437,7 +437,6 @@ Test(console_rebalance, a_node_that_is_emptied_meanwhile_does_not_stand_for_its_
     struct plan_rebalance_request *request =
         plan_rebalance_read(model, NULL, "7001=0", NULL, &error);
     request->weights[0].node = model->nodes[fake_cluster_find(model, 7004)]->id;
-    expect_plan_refused(
-        plan_rebalance(model, request, &plan, &error), &error, "7004 has become a replica");
+    expect_plan_refused(plan_rebalance(model, request, &plan, &error), &error, "7004 is a replica");
     free(request);
 }
