@@ -1,6 +1,7 @@
 /* Slots that no node serves, or whose owner is in dispute. */
 #include "console/model/findings.h"
 
+#include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/majority.h"
 #include "console/model/model.h"
@@ -176,6 +177,23 @@ static bool findings_advise_on_old_id(struct finding *finding, const struct mode
     return true;
 }
 
+/* A replica of Redis or Valkey copies a primary that returns before the election, even if that
+ * primary is empty. */
+static void findings_advise_waiting(struct finding *finding, const struct model *model, int primary,
+    const struct recovery *recovery)
+{
+    const struct model_node *replica = model->nodes[recovery->replica];
+    char loss[sizeof(struct finding_text) + 3] = "", caution[sizeof(struct finding_text)] = "";
+    if (recovery->copy != RECOVERY_FULL_COPY && replica->figures_at != 0)
+        text_print(
+            loss, sizeof loss, " (%s)", recovery_describe_loss(model, primary, recovery).text);
+    if (recovery->takes_over && replica->figures.keys > 0 && !model_node_is_slotd(replica))
+        text_print(caution, sizeof caution, ". Don't restart %s until then",
+            finding_node_name(model, primary).text);
+    finding_advise(finding, "wait: %s will take over%s%s",
+        finding_node_name(model, recovery->replica).text, loss, caution);
+}
+
 /* What can be done about a primary that is lost. */
 static void findings_advise_takeover(
     struct finding *finding, const struct model *model, int index, const struct majority_risk *risk)
@@ -210,14 +228,8 @@ static void findings_advise_takeover(
         finding_advise(finding, "%s, so no replica will be elected yet. If it is running, %s",
             primary->unnoticed ? "no node suspects it" : "too few nodes suspect it",
             findings_announce_advice);
-    else if (automatic && recovery.copy != RECOVERY_FULL_COPY &&
-             model->nodes[recovery.replica]->figures_at != 0)
-        finding_advise(finding, "wait: %s will take over (%s)",
-            finding_node_name(model, recovery.replica).text,
-            recovery_describe_loss(model, index, &recovery).text);
     else if (automatic)
-        finding_advise(
-            finding, "wait: %s will take over", finding_node_name(model, recovery.replica).text);
+        findings_advise_waiting(finding, model, index, &recovery);
     else if (recovery.replica != MODEL_NOBODY &&
              takeover_is_heard(model, primary, model->merged_wall))
         finding_advise(finding, "other nodes have just heard from it, so it may still accept "

@@ -116,8 +116,7 @@ static const char *majority_describe_rescue(const struct model_node *primary)
         return "If the primary hangs or is cut off, don't kill it: block its connections to the "
                "other nodes, and run SAVE on it once it answers. If its host is down, copy its "
                "files, and keep it stopped until slotctl check tells you to start it";
-    return "Copy the primary's files, and keep it from starting again (disable automatic restarts) "
-           "until slotctl check tells you to start it";
+    return "Copy the primary's files, and keep it from being restarted automatically";
 }
 
 /* As majority_elects_outdated(). If so, sets `recovery` for the replica that would be elected. */

@@ -410,7 +410,8 @@ Test(console_findings, advise_a_forced_failover_only_when_no_election_came)
     fake_cluster_silence(model, 7001);
     const struct finding *lost = fake_cluster_finding(model, "slots-not-served");
     cr_assert_eq(lost->repair, REPAIR_NONE);
-    cr_assert_str_eq(lost->advice, "wait: 7005 will take over", "the replica that is ahead");
+    cr_assert_str_eq(lost->advice, "wait: 7005 will take over. Don't restart 7001 until then",
+        "the replica that is ahead");
 
     enum { LATE_MS = 1000000 };
     fake_cluster_report_failed(model, 7001, true);
@@ -570,8 +571,8 @@ Test(console_findings, waiting_is_no_advice_if_no_node_ever_suspects_the_primary
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
     fake_cluster_silence(model, 7001);
-    cr_expect_str_eq(
-        fake_cluster_finding(model, "slots-not-served")->advice, "wait: 7005 will take over");
+    cr_expect_str_eq(fake_cluster_finding(model, "slots-not-served")->advice,
+        "wait: 7005 will take over. Don't restart 7001 until then");
     model_merge(model, 61000, 1700000060000, 120000, NULL);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect_not_null(strstr(advice, "cluster-announce-ip"), "%s", advice);
