@@ -300,6 +300,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     int64_t processed = reply_field_number(info, "slave_repl_offset", -1);
     if (processed > 1) /* Valkey reports 1 after CLUSTER REPLICATE, although it has its old data */
         figures->offset = processed;
+    figures->has_no_offset = processed == 1;
     struct bytes value;
     figures->replica = reply_field(info, "role", &value) && bytes_is(value, "slave");
     figures->link_up = reply_field(info, "master_link_status", &value) && bytes_is(value, "up");

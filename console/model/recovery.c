@@ -247,7 +247,7 @@ static enum recovery_copy recovery_copy_of(
     bool to_the_end = was_connected && !recovery_is_disconnected_early(model, primary, replica);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
-    to_the_end &= !recovery_may_be_overwritten(model, primary, replica);
+    to_the_end &= !figures->has_no_offset && !recovery_may_be_overwritten(model, primary, replica);
     if (model_has_other_data(model, replica) ||
         (figures->keys <= 0 &&
             (!to_the_end || primary->figures.keys > 0 || primary->slot_count == 0)))
@@ -350,13 +350,15 @@ static bool recovery_has_unclaimed_keys(const struct model *model, const struct 
            (former == MODEL_NOBODY || model_node_is_lost(model->nodes[former]));
 }
 
-/* Whether a replica that can't serve the keys may still have a file with them: from SHUTDOWN SAVE,
- * or from a synchronization that has failed, which writes a file even without save rules. */
-static bool recovery_may_have_old_file(const struct model *model, const struct model_node *replica)
+/* Whether a replica may have a file with keys that it can't serve: from SHUTDOWN SAVE, or from a
+ * full synchronization that has failed. Redis and Valkey write that file even without save rules,
+ * and even if they can't load it. */
+static bool recovery_may_have_file(const struct model *model, const struct model_node *replica)
 {
     if (model_node_is_lost(replica))
         return !recovery_may_have_data(model, replica);
-    return replica->figures.keys == 0 && replica->figures.link_down_for >= 0;
+    return replica->figures.has_no_offset ||
+           (replica->figures.keys == 0 && replica->figures.link_down_for >= 0);
 }
 
 /* A node that is only cut off from the others still has its keys in memory. */
@@ -482,7 +484,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery_add_other(
             &recovery, lost[r], recovery_place_of_lost(model->nodes[lost[r]]), false);
     for (unsigned r = 0; r < count && recovery.copy != RECOVERY_FULL_COPY; r++)
-        if (recovery_may_have_old_file(model, model->nodes[replicas[r]]))
+        if (recovery_may_have_file(model, model->nodes[replicas[r]]))
             recovery_add_other(&recovery, replicas[r], RECOVERY_ON_DISK, false);
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =

@@ -18,8 +18,9 @@ static void recovery_backup_add_details(
         buffer_printf(out, " (%.100s, with %s)", node->figures.copy_file,
             format_keys(&keys, node->figures.copy_keys));
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
-        buffer_printf(out, " (%s%s%s%s)", format_keys(&keys, node->figures.keys),
+        buffer_printf(out, " (%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
+            node->figures.has_no_offset ? "; copy its files before SAVE overwrites them" : "",
             model_node_has_disk_error(node)
                 ? "; first block its connection to the primary, and then fix its disk errors"
                 : "",
@@ -87,10 +88,15 @@ struct recovery_backup recovery_backup_describe_memory(const struct model *model
         model, &(struct recovery_holder){ node, RECOVERY_IN_MEMORY, false }, 1);
 }
 
-/* The primary's files may be gone, or a power failure may have cut off their end. */
-static bool recovery_backup_needs_replica(const struct recovery *recovery)
+/* The primary's files may be gone, or a power failure may have cut off their end. SAVE on an empty
+ * replica could only overwrite a file that has more. */
+static bool recovery_backup_needs_replica(
+    const struct model *model, const struct recovery *recovery)
 {
-    return recovery->copy != RECOVERY_NO_COPY &&
+    if (recovery->copy == RECOVERY_NO_COPY)
+        return false;
+    const struct model_node *replica = model->nodes[recovery->replica];
+    return (replica->figures_at == 0 || replica->figures.keys > 0) &&
            (!recovery->takes_over || recovery->disk == RECOVERY_DISK_UNKNOWN ||
                recovery->file_may_be_newer || recovery->lost_has_more);
 }
@@ -111,7 +117,7 @@ struct recovery_backup recovery_backup_describe_all(
 {
     struct recovery_holder holders[2 + RECOVERY_OTHERS_MAX];
     unsigned count = 0;
-    if (recovery_backup_needs_replica(recovery))
+    if (recovery_backup_needs_replica(model, recovery))
         holders[count++] = (struct recovery_holder){ recovery->replica, RECOVERY_IN_MEMORY, false };
     if (recovery_backup_needs_primary(model->nodes[primary], recovery))
         holders[count++] = (struct recovery_holder){ primary, RECOVERY_ON_DISK, false };

@@ -1,6 +1,7 @@
 /* The order in which the console recovers several shards: restoring the majority must not let an
  * outdated replica be elected. No node runs. */
 #include "console/model/build.h"
+#include "console/model/recovery_backup.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
@@ -126,6 +127,33 @@ Test(console_recovery_order, the_file_of_an_empty_replica_is_copied_but_not_over
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect(strstr(advice, "may be elected") && !strstr(advice, "run SAVE"), "%s", advice);
     cr_expect(strstr(advice, "7005 (if it has an RDB file)"), "%s", advice);
+}
+
+/* Whatever it has in memory, and however briefly it has been disconnected. */
+Test(console_recovery_order, a_replica_that_has_failed_to_load_a_sync_keeps_the_file)
+{
+    static const struct {
+        int keys, down_for;
+    } cases[] = { { 0, -1 }, { 0, 0 }, { 2000, 0 }, { 2000, 900 } };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        teardown();
+        setup();
+        fake_cluster_silence(model, 7004);
+        fake_cluster_say(model, 7005,
+            scratch_printf("redis_version:7.0.15\r\nrole:slave\r\nmaster_link_status:down\r\n"
+                           "master_link_down_since_seconds:%d\r\nslave_repl_offset:1\r\n"
+                           "db0:keys=%d,expires=0\r\n",
+                cases[c].down_for, cases[c].keys));
+        fake_cluster_silence(model, 7001);
+        int primary = fake_cluster_find(model, 7001);
+        struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+        struct recovery_backup backup = recovery_backup_describe_all(model, primary, &recovery);
+        const char *files = strstr(backup.text, "copy the files of");
+        cr_expect_eq(recovery.copy, cases[c].keys > 0 ? RECOVERY_OLD_COPY : RECOVERY_NO_COPY);
+        cr_expect(files != NULL && strstr(files, "7005") != NULL, "%s", backup.text);
+        cr_expect(!strstr(backup.text, "run SAVE") || strstr(backup.text, "before SAVE"), "%s",
+            backup.text);
+    }
 }
 
 static bool fix_takes_over(unsigned last_accepted)
