@@ -22,9 +22,9 @@
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
+#include "console/model/open_slots.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
-#include "console/operation/interrupted.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -313,12 +313,10 @@ static void backup_warn_of_slotless_keys(struct cli *cli)
                 "warning: %s has %s, but its shard has no slots, so the backup doesn't include "
                 "them. They may be the only copy: see slotctl check",
                 finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
-        else if (model_node_is_lost(node) && interrupted_may_have_stranded(model, i))
-            cli_announce(cli,
-                "warning: %s doesn't answer, so the backup lacks any keys that an unfinished "
-                "operation has moved to it: see slotctl resume",
-                finding_node_name(model, i).text);
     }
+    if (model->lost_target.operation != 0)
+        cli_announce(cli, "warning: %s. The backup doesn't include them",
+            open_slots_describe_lost_target(model, &model->lost_target).text);
 }
 
 static void backup_print_plan(const struct backup *backup)

@@ -155,10 +155,11 @@ static int resume_fail_gone(
     struct cli *cli, const struct operation_entry *entry, const char *gone, bool back)
 {
     return cli_fail(cli, CLI_PROBLEM,
-        "this operation can't be %s, because node %.8s is no longer in the cluster. If it is "
-        "still running, it may have keys: bring it back with slotctl fix. Otherwise run the "
-        "command yourself with another node; slotctl resume %u --forget removes the operation "
-        "from the list",
+        "this operation can't be %s, because node %.8s is no longer in the cluster. It may have "
+        "the "
+        "only copy of keys that were moved to it, so keep its files, start it if it is down, and "
+        "bring it back with slotctl fix. To do without it, run slotctl resume %u --forget, and "
+        "repeat the command with another node",
         back ? "undone" : "finished", gone, entry->number);
 }
 
@@ -248,7 +249,7 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
                 finding_node_name(model, i).text);
         bool is_uncounted =
             model_node_is_lost(node) || node->strays_unknown || node->hidden_keys_unknown;
-        if (!node->replica && is_uncounted && interrupted_may_have_stranded(model, i))
+        if (!node->replica && is_uncounted && interrupted_find_stranding(model, i) != 0)
             return cli_fail(cli, CLI_PROBLEM,
                 "%s may have the only copy of keys that were moved to it, and slotctl can't count "
                 "them. Recover its shard, or allow CLUSTER COUNTKEYSINSLOT, and then try again",

@@ -376,6 +376,25 @@ static void findings_find_hidden_keys(
     }
 }
 
+/* Only the file of the operation shows this, because no node reports an open slot. */
+static void findings_find_lost_target(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    const struct model_lost_target *target = &model->lost_target;
+    bool is_member = node_id_is_set(&target->node);
+    int node = is_member ? model_find_id(model, &target->node) : MODEL_NOBODY;
+    if (target->operation == 0 ||
+        (node != MODEL_NOBODY &&
+            (!model_node_is_lost(model->nodes[node]) || model->nodes[node]->slot_count > 0)))
+        return; /* a shard with slots has to be recovered anyway */
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s",
+        open_slots_describe_lost_target(model, target).text);
+    finding_advise(finding,
+        "keep the files of that node, bring it back, and run slotctl check again. If its keys "
+        "can't be recovered, give them up with slotctl resume %u --forget",
+        target->operation);
+}
+
 const struct finding_row findings_of_hidden_keys[] = {
     { "keys-hidden", FINDING_PROBLEM, 0, findings_find_hidden_keys,
         "these keys appear to be missing", FINDING_AT_NODE },
@@ -387,5 +406,7 @@ const struct finding_row findings_of_misplaced_keys[] = {
         FINDING_IN_SLOTS },
     { "keys-elsewhere", FINDING_WARNING, STRAY_MS, findings_find_stray_keys,
         "these keys appear to be missing", FINDING_IN_SLOTS },
+    { "target-lost", FINDING_WARNING, 0, findings_find_lost_target,
+        "any keys that have moved appear to be missing", FINDING_IN_SLOTS },
     { NULL },
 };

@@ -70,6 +70,12 @@ struct model_options {
     int64_t limit_ms;    /* time limit of each request of a poll; 0: 2000 */
 };
 
+/* A node that may have keys from an unfinished move, but can't be asked. */
+struct model_lost_target {
+    unsigned operation;  /* as `slotctl resume` numbers them; 0: there is no such node */
+    struct node_id node; /* empty: it is no longer in the cluster */
+};
+
 struct model {
     struct model_node **nodes; /* sorted by address; among them seeds that have never answered */
     size_t node_count;
@@ -94,6 +100,7 @@ struct model {
     struct findings findings; /* of the last merge */
     struct model_verdict verdict;
     struct model_log log;
+    struct model_lost_target lost_target; /* set by last_seen_update() */
 
     int64_t merged_at, merged_wall; /* client_now() and client_wall_clock() of the last merge */
     uint64_t change;                /* number of merges so far */

@@ -7,6 +7,7 @@
  * primary is the slot's own source. */
 #include "console/model/open_slots.h"
 
+#include "common/text.h"
 #include "console/model/migration_job.h"
 #include "console/model/recovery.h"
 
@@ -135,4 +136,17 @@ bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot)
            model->open_keys[slot] == 0 &&
            (open_slots_deletes_if_promoted(model, target) ||
                open_slots_trims_if_promoted(model, target));
+}
+
+struct finding_text open_slots_describe_lost_target(
+    const struct model *model, const struct model_lost_target *target)
+{
+    struct finding_text text;
+    int node = node_id_is_set(&target->node) ? model_find_id(model, &target->node) : MODEL_NOBODY;
+    text_print(text.text, sizeof text.text,
+        "%s %s, and may have the only copy of keys that operation %u (see slotctl resume) has "
+        "moved to it",
+        node != MODEL_NOBODY ? finding_node_name(model, node).text : "the target of a move",
+        node != MODEL_NOBODY ? "doesn't answer" : "is no longer in the cluster", target->operation);
+    return text;
 }

@@ -2,10 +2,12 @@
 #ifndef CONSOLE_MODEL_OPEN_SLOTS_H
 #define CONSOLE_MODEL_OPEN_SLOTS_H
 
+#include "console/model/finding.h"
 #include <stdbool.h>
 
 struct error;
 struct model;
+struct model_lost_target;
 struct model_slot;
 
 /* The node to which the slot is moving, as its source or the node itself reports it. MODEL_NOBODY:
@@ -45,5 +47,8 @@ int open_slots_unaware_replica(const struct model *model, unsigned slot);
 bool open_slots_trims_if_promoted(const struct model *model, int replica);
 /* Whether the slot is migrating to a node that may have deleted its keys in a promotion. */
 bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot);
+/* A sentence without a full stop. The target's operation must not be 0. */
+struct finding_text open_slots_describe_lost_target(
+    const struct model *model, const struct model_lost_target *target);
 
 #endif

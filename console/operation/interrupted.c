@@ -211,35 +211,101 @@ int interrupted_find_restarted(const struct model *model)
     return found;
 }
 
-static struct slot_set interrupted_find_moves(
-    const struct model *model, int primary, bool source_changed)
+struct slot_set interrupted_find_arriving(const struct model *model, int primary)
 {
     struct operation_entries entries;
     struct slot_set slots = { { 0 } };
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         if (!operation_about_is_reached(entries.items[i].about, model))
-            operation_about_add_arriving(
-                entries.items[i].about, model, primary, source_changed, &slots);
+            operation_about_add_arriving(entries.items[i].about, model, primary, &slots);
     operation_file_free_all(&entries);
     return slots;
 }
 
-struct slot_set interrupted_find_arriving(const struct model *model, int primary)
+/* A cancelled operation has finished or rolled back each of its moves. */
+static bool interrupted_may_have_stranded(
+    const struct operation_entry *entry, const struct model *model, int primary)
 {
-    return interrupted_find_moves(model, primary, false);
+    const char *outcome = json_string_value(json_object_get(entry->state, "outcome"));
+    struct slot_set arriving = { { 0 } };
+    bool is_unfinished = false;
+    if (entry->running || strcmp(outcome, "cancelled") == 0 ||
+        !operation_about_is_of(entry->about, model))
+        return false;
+    operation_about_add_arriving(entry->about, model, primary, &arriving);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(&arriving, slot))
+            continue;
+        if (open_slots_has(model, slot) &&
+            (open_slots_target(model, slot) == primary ||
+                open_slots_named_target(&model->slots[slot]) == primary))
+            return false;
+        is_unfinished |=
+            model->slots[slot].owner != MODEL_NOBODY && model->slots[slot].owner != primary;
+    }
+    return is_unfinished;
 }
 
-bool interrupted_may_have_stranded(const struct model *model, int primary)
+static unsigned interrupted_find_stranding_among(
+    const struct operation_entries *entries, const struct model *model, int primary)
 {
-    struct slot_set arriving = interrupted_find_moves(model, primary, true);
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        int owner = model->slots[slot].owner;
-        if (slot_set_has(&arriving, slot) && owner != MODEL_NOBODY && owner != primary &&
-            !open_slots_has(model, slot))
-            return true;
+    for (size_t i = 0; i < entries->count; i++)
+        if (interrupted_may_have_stranded(&entries->items[i], model, primary))
+            return entries->items[i].number;
+    return 0;
+}
+
+unsigned interrupted_find_stranding(const struct model *model, int primary)
+{
+    struct operation_entries entries;
+    operation_file_read_all(&entries);
+    unsigned number = interrupted_find_stranding_among(&entries, model, primary);
+    operation_file_free_all(&entries);
+    return number;
+}
+
+struct model_lost_target interrupted_find_lost_target(const struct model *model)
+{
+    struct operation_entries entries;
+    operation_file_read_all(&entries);
+    struct model_lost_target target = { .operation = interrupted_find_stranding_among(
+                                            &entries, model, MODEL_NOBODY) };
+    for (int i = 0; i < (int)model->node_count && target.operation == 0; i++) {
+        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
+            target =
+                (struct model_lost_target){ interrupted_find_stranding_among(&entries, model, i),
+                    model->nodes[i]->id };
     }
-    return false;
+    operation_file_free_all(&entries);
+    return target;
+}
+
+static bool interrupted_moves_only_to(const json_t *about, const struct node_id *id)
+{
+    size_t i, moves = 0;
+    json_t *step;
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *name = json_string_value(json_object_get(step, "step")),
+                   *target = json_string_value(json_object_get(step, "node"));
+        if (name == NULL || strcmp(name, "move") != 0)
+            continue;
+        if (target == NULL || strcmp(target, id->text) != 0)
+            return false;
+        moves++;
+    }
+    return moves > 0;
+}
+
+void interrupted_forget_moves_to(const struct node_id *id)
+{
+    struct operation_entries entries;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++)
+        if (!entries.items[i].running && interrupted_moves_only_to(entries.items[i].about, id))
+            interrupted_forget(&entries.items[i]);
+    operation_file_free_all(&entries);
 }
 
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning)

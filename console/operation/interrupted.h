@@ -2,6 +2,7 @@
 #ifndef CONSOLE_OPERATION_INTERRUPTED_H
 #define CONSOLE_OPERATION_INTERRUPTED_H
 
+#include "console/model/model.h"
 #include "console/operation/operation_file.h"
 
 /* Forgets the operations that someone has undone by other means. If there may be any, it runs the
@@ -21,9 +22,14 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 int interrupted_find_restarted(const struct model *model);
 /* The slots that unfinished operations were moving to the shard of this primary. */
 struct slot_set interrupted_find_arriving(const struct model *model, int primary);
-/* Whether an unfinished move may have left keys on this primary although no node reports their slot
- * as open. That happens if the source has been replaced: Redis doesn't replicate SETSLOT. */
-bool interrupted_may_have_stranded(const struct model *model, int primary);
+/* The number of an unfinished operation that may have left keys on this primary although no slot
+ * is open toward it; 0: there is none. A source forgets that a slot is open in a failover of Redis,
+ * and when it forgets the target. */
+unsigned interrupted_find_stranding(const struct model *model, int primary);
+/* Such an operation whose target is down, or is no longer in the cluster. */
+struct model_lost_target interrupted_find_lost_target(const struct model *model);
+/* Forgets the operations whose only target has left the cluster without any keys. */
+void interrupted_forget_moves_to(const struct node_id *id);
 /* Whether keys that the operation has moved may have been lost with their target, before a replica
  * had them. If so, sets the warning. */
 bool interrupted_may_have_lost_keys(

@@ -9,6 +9,7 @@
 #include "console/client/client.h"
 #include "console/model/lost_keys.h"
 #include "console/model/recovery.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/state_file.h"
 #include <stdlib.h>
 #include <string.h>
@@ -332,7 +333,9 @@ bool last_seen_update(struct model *model, bool reports)
     state_file_unlock(lock);
     json_decref(all);
     last_seen_mark_nodes(model, &losses);
-    if (reports)
+    if (reports) {
         last_seen_report(&model->log, &losses);
+        model->lost_target = interrupted_find_lost_target(model);
+    }
     return is_saved;
 }

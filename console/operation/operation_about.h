@@ -64,10 +64,10 @@ int operation_about_find_moved(
 /* After all moves: a primary that was to give away all its slots, but has received others since
  * the plan was made. MODEL_NOBODY: there is none. */
 int operation_about_find_refilled(const json_t *about, const struct model *model);
-/* Adds the slots that the operation moves to the shard of this primary. source_changed: only those
- * that their planned source no longer owns. */
-void operation_about_add_arriving(const json_t *about, const struct model *model, int primary,
-    bool source_changed, struct slot_set *slots);
+/* Adds the slots that the operation moves to the shard of this primary; MODEL_NOBODY: to nodes that
+ * are no longer in the cluster. */
+void operation_about_add_arriving(
+    const json_t *about, const struct model *model, int primary, struct slot_set *slots);
 /* Whether there are commands for "back", and no node has been emptied. model may be NULL. */
 bool operation_about_can_undo(const json_t *about, const struct model *model);
 /* Whether the model shows all that the operation was to reach. */

@@ -117,8 +117,8 @@ static bool operation_about_is_emptied(
     return true;
 }
 
-void operation_about_add_arriving(const json_t *about, const struct model *model, int primary,
-    bool source_changed, struct slot_set *slots)
+void operation_about_add_arriving(
+    const json_t *about, const struct model *model, int primary, struct slot_set *slots)
 {
     size_t i;
     json_t *step;
@@ -127,9 +127,6 @@ void operation_about_add_arriving(const json_t *about, const struct model *model
         const char *name = json_string_value(json_object_get(step, "step")),
                    *target = json_string_value(json_object_get(step, "node"));
         struct slot_set moved = operation_about_slots(step);
-        int source = operation_about_find(model, json_string_value(json_object_get(step, "peer")));
-        if (source_changed && source != MODEL_NOBODY)
-            slot_set_subtract(&moved, &model->nodes[source]->slots);
         if (name != NULL && strcmp(name, "move") == 0 &&
             operation_about_find_primary(model, about, target) == primary)
             slot_set_add_all(slots, &moved);
@@ -356,7 +353,7 @@ static bool operation_about_is_step_undone(
     if (name == NULL || (node != MODEL_NOBODY && model_node_is_lost(model->nodes[node])))
         return false;
     if (strcmp(name, "move") == 0) /* a failover of the target may have lost the slots */
-        return (node == MODEL_NOBODY || !model->nodes[node]->replica) &&
+        return node != MODEL_NOBODY && !model->nodes[node]->replica &&
                operation_about_has_slots(about, step, peer_id, model) &&
                !operation_about_is_emptied(model, about, peer_id);
     if (strcmp(name, "failover") == 0)

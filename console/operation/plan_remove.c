@@ -40,13 +40,16 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
                 "moved to it. Recover it first, or give up these keys with slotctl fix slots-open "
                 "--accept-loss %u",
                 model_node_name(model, index, name, sizeof name), slot, slot);
-    return !model_node_is_lost(model->nodes[index]) ||
-           !interrupted_may_have_stranded(model, index) ||
+    int primary = plan_primary_of(model, index); /* a replica has these keys, too */
+    if (!model_node_is_lost(model->nodes[index]) || primary == MODEL_NOBODY ||
+        !model_node_is_lost(model->nodes[primary]))
+        return true;
+    unsigned operation = interrupted_find_stranding(model, primary);
+    return operation == 0 ||
            error_set(error,
                "%s doesn't answer, and may have the only copy of keys from an unfinished move. "
-               "Recover it first. To remove it anyway, find the move with slotctl resume, and "
-               "then run slotctl resume NUMBER --forget",
-               model_node_name(model, index, name, sizeof name));
+               "Recover it first, or give up these keys with slotctl resume %u --forget",
+               model_node_name(model, index, name, sizeof name), operation);
 }
 
 /* The other replicas appear to be copies, too. */

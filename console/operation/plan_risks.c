@@ -353,6 +353,9 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
             finding_node_name(model, restarted).text);
     if (warning.text[0] != '\0')
         plan_note(plan, "%s", warning.text);
+    struct model_lost_target target = interrupted_find_lost_target(model);
+    if (target.operation != 0)
+        plan_note(plan, "warning: %s", open_slots_describe_lost_target(model, &target).text);
 }
 
 bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error)

@@ -4,6 +4,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/view.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/members.h"
 #include "console/operation/started.h"
 #include "console/operation/step.h"
@@ -150,6 +151,7 @@ static void step_setup_replicate(struct operation *operation, const struct plan_
 static void step_setup_on_emptied(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
+    interrupted_forget_moves_to(&operation->plan.nodes[node].id);
     if (!reply_is_ok(reply)) {
         operation->may_keep_files = operation->plan.kind == PLAN_REMOVE;
         step_log(operation,

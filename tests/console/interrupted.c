@@ -281,7 +281,7 @@ Test(console_interrupted, weight_0_applies_to_a_replica_that_has_taken_over, VAR
     wait_until(20000, node_has_role(successor, "slave"));
 }
 
-Test(console_interrupted, resume_names_a_target_that_was_removed, LONG_TEST)
+Test(console_interrupted, a_move_is_forgotten_when_its_empty_target_is_removed, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
@@ -297,7 +297,8 @@ Test(console_interrupted, resume_names_a_target_that_was_removed, LONG_TEST)
     cr_assert_eq(
         slotctl("-p %d remove %d --yes", port, node_port(target)), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("is no longer in the cluster"), "%s", slotctl_output);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("only copy"), "it had no keys: %s", slotctl_output);
 }
 
 /* Starts an operation, and kills slotctl when a step with this text has begun. */
@@ -883,21 +884,17 @@ Test(console_interrupted, keys_that_have_moved_are_not_left_behind, CASE_TEST)
     node_expect(target, "2", "DBSIZE");
 }
 
-/* The successor of the source doesn't know of the move, which may have begun. */
+/* No node reports an open slot, but keys may have moved. */
 Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
 {
-    setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
-    struct node *source = cluster->nodes[0], *successor = cluster->nodes[1],
-                *target = cluster_add_node(cluster, NULL);
-    int port = node_port(successor);
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    int port = node_port(source);
+    const char *target_id = scratch_printf("%s", node_id(target));
     cluster_meet_node(cluster, target);
-    wait_until(20000, node_in_sync(successor, source));
     slotctl("-p %d wait ok", port);
     node_expect(target, "OK", "ACL SETUSER default -cluster|setslot");
     cr_assert_eq(slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(target)), 1);
-    node_expect(successor, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, cluster_sees(successor, source, "slave"));
     node_kill(target);
     for (int i = 0; i < 2; i++) {
         const char *command =
@@ -905,9 +902,18 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
         cr_expect_eq(slotctl("-p %d --yes %s", port, command), 1, "%s", slotctl_output);
         cr_expect(slotctl_printed("may have the only copy of keys"), "%s", slotctl_output);
     }
-    slotctl("-p %d --yes backup %s", port, scratch_path("backup"));
-    cr_expect(slotctl_printed("so the backup lacks any keys"), "%s", slotctl_output);
+    const char *const states[] = { "doesn't answer, and", "is no longer in the cluster, and" };
+    for (int i = 0; i < 2; i++) {
+        for (int n = 0; i == 1 && n < 2; n++)
+            node_text(cluster->nodes[n], "CLUSTER FORGET %s", target_id);
+        cr_expect(slotctl_finds(scratch_printf("-p %d", port), "target-lost", "warning", states[i]),
+            "%s", slotctl_output);
+        slotctl("-p %d --yes backup %s%d", port, scratch_path("backup"), i);
+        cr_expect(slotctl_printed(states[i]), "%s", slotctl_output);
+    }
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("so keep its files"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1 --forget", port), 0, "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d --yes remove %d", port, node_port(target)), 0, "%s", slotctl_output);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("only copy"), "%s", slotctl_output);
 }
