@@ -76,6 +76,17 @@ static bool lost_keys_find_rollback(const struct model *model, int primary,
     return true;
 }
 
+/* The offset up to which the node has the replication history that was seen; -1: not known. */
+static int64_t lost_keys_shared_offset(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    return seen->offset > 0 && figures->second_offset > 0 &&
+                   strcmp(figures->replid2, seen->replid) == 0
+               ? figures->second_offset - 1
+               : -1;
+}
+
 /* Whether the new primary has followed the old one beyond its last answer, so that it has also
  * applied the clients' deletions, and has skipped no writes. */
 static bool lost_keys_has_followed(
@@ -84,6 +95,7 @@ static bool lost_keys_has_followed(
     return !node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 &&
            !model_node_has_skipped_writes(primary) &&
            !node_id_equal(&had->incomplete, &primary->id) &&
+           lost_keys_shared_offset(&had->seen, primary) >= had->seen.offset &&
            primary->figures.offset > had->seen.offset;
 }
 
@@ -307,12 +319,17 @@ static const struct model_node *lost_keys_find_last_owner(
                : owner;
 }
 
-/* Whether the primary is the process that was seen, or that the replica had followed. */
+/* Whether the primary is the process that was seen, or that the replica had followed. If it has been
+ * promoted from another replication history, a full sync may have replaced the keys that were seen. */
 static bool lost_keys_is_same_process(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    return strcmp(seen->run_id, node->run_id) == 0 ||
-           (seen->is_replica && strcmp(seen->replid, node->figures.replid) == 0);
+    const struct model_figures *figures = &node->figures;
+    bool has_same_replid = strcmp(seen->replid, figures->replid) == 0;
+    if (strcmp(seen->run_id, node->run_id) != 0)
+        return seen->is_replica && has_same_replid;
+    return has_same_replid || figures->second_offset <= 0 ||
+           strcmp(seen->replid, figures->replid2) == 0;
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
@@ -344,17 +361,6 @@ static bool lost_keys_has_shrunk(const struct model *model, const struct model_l
     int64_t lasting = lost_keys_count_unexpired(model, seen);
     return lost_keys_has_answered(node) && lasting > few &&
            2 * lost_keys_count_left(seen, node) < lasting;
-}
-
-/* The offset up to which the node has the replication history that was seen; -1: not known. */
-static int64_t lost_keys_shared_offset(
-    const struct model_last_seen *seen, const struct model_node *node)
-{
-    const struct model_figures *figures = &node->figures;
-    return seen->offset > 0 && figures->second_offset > 0 &&
-                   strcmp(figures->replid2, seen->replid) == 0
-               ? figures->second_offset - 1
-               : -1;
 }
 
 /* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */

@@ -580,7 +580,7 @@ Test(console_recovery, the_election_of_an_outdated_replica_is_announced, CASE_TE
         slotctl_output);
     node_kill(sibling);
     slotctl("-p %d check", port);
-    cr_expect(slotctl_printed("keep it from starting again") && !slotctl_printed(stop), "%s",
+    cr_expect(slotctl_printed("keep it from being restarted") && !slotctl_printed(stop), "%s",
         slotctl_output);
 }
 

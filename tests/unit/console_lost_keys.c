@@ -183,38 +183,47 @@ Test(console_lost_keys, new_keys_dont_hide_a_loss_that_was_seen)
 
 Test(console_lost_keys, keys_that_the_successor_has_skipped_are_lost)
 {
-    fake_cluster_say(
-        model, 7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_say(model, 7001,
+        "run_id:a\r\nmaster_replid:old\r\nmaster_repl_offset:5000\r\n"
+        "db0:keys=5461,expires=0\r\n");
     merge_at(40000);
     int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
     model->shards[shard].primary = fake_cluster_find(model, 7005);
-    fake_cluster_say(
-        model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\nunexpected_error_replies:9\r\n");
+    fake_cluster_say(model, 7005,
+        "run_id:b\r\nmaster_repl_offset:5018\r\nunexpected_error_replies:9\r\n"
+        "master_replid2:old\r\nsecond_repl_offset:5019\r\n");
     merge_at(41000);
     merge_at(47000);
     cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
 }
 
-/* The replica takes over before the primary has been asked again. */
+/* The replica takes over before the primary has been asked again. Offsets of another history, as
+ * before a restart of the primary, and writes since the takeover prove nothing. */
 Test(console_lost_keys, keys_deleted_just_before_a_failover_are_not_lost)
 {
-    fake_cluster_say(
-        model, 7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(40000);
-    int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
-    model->shards[shard].primary = fake_cluster_find(model, 7005);
-    fake_cluster_say(model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\n");
-    merge_at(41000);
-    merge_at(47000);
-    cr_expect_null(fake_cluster_finding(model, "keys-lost"), "FLUSHALL");
-    fake_cluster_say(
-        model, 7005, "run_id:b\r\nmaster_repl_offset:5018\r\ndb0:keys=5461,expires=0\r\n");
-    merge_at(50000);
-    model->shards[shard].primary = fake_cluster_find(model, 7001);
-    fake_cluster_say(model, 7001, "run_id:c\r\nmaster_repl_offset:14\r\n");
-    merge_at(51000);
-    merge_at(57000);
-    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "it was never synchronized");
+    static const struct {
+        const char *replid2;
+        int second_offset;
+        bool is_lost;
+    } cases[] = { { "old", 5019, false }, { "older", 5019, true }, { "old", 15, true } };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        teardown();
+        setup();
+        fake_cluster_say(model, 7001,
+            "run_id:a\r\nmaster_replid:old\r\nmaster_repl_offset:5000\r\n"
+            "db0:keys=5461,expires=0\r\n");
+        merge_at(40000);
+        int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
+        model->shards[shard].primary = fake_cluster_find(model, 7005);
+        fake_cluster_say(model, 7005,
+            scratch_printf("run_id:b\r\nmaster_repl_offset:5018\r\nmaster_replid2:%s\r\n"
+                           "second_repl_offset:%d\r\n",
+                cases[i].replid2, cases[i].second_offset));
+        merge_at(41000);
+        merge_at(47000);
+        cr_expect_eq(
+            fake_cluster_finding(model, "keys-lost") != NULL, cases[i].is_lost, "case %zu", i);
+    }
 }
 
 /* An earlier slotctl has seen all nodes. Since then, 7001 and its replicas have become empty. */
@@ -399,6 +408,10 @@ Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_r
         cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
         come_back_unseen("run_id:b\r\nmaster_replid:old", seen_empty);
         cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a network fault");
+        come_back_unseen("run_id:a\r\nmaster_replid2:new\r\nsecond_repl_offset:15", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "promoted after a sync with an empty node");
+        come_back_unseen("run_id:a\r\nmaster_replid2:old\r\nsecond_repl_offset:101", seen_empty);
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a failover");
     }
 }
 
