@@ -252,12 +252,11 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     if (!guard_check_source(model, index, &node->slots, error))
         return false; /* don't advise a move that would be refused */
     return model_node_is_lost(node)
-               ? error_set(error, "%s has %u slots and %s; slotctl check shows how to repair this",
-                     name.text, node->slot_count, finding_node_state(node).text)
-               : error_set(error,
-                     "%s has %u slots; slotctl rebalance --weight %s=0 moves them to the other "
-                     "primaries",
-                     name.text, node->slot_count, name.text);
+               ? error_set(error, "%s has %u slot%s and %s; slotctl check shows how to repair this",
+                     name.text, node->slot_count, node->slot_count == 1 ? "" : "s",
+                     finding_node_state(node).text)
+               : error_set(error, "%s has %u slot%s; slotctl rebalance --weight %s=0 empties it",
+                     name.text, node->slot_count, node->slot_count == 1 ? "" : "s", name.text);
 }
 
 /* An RDB file has the replication ID and offset at which it was written. A primary that has loaded

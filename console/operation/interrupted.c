@@ -134,17 +134,6 @@ bool interrupted_may_have_lost_keys(
     return arrival == ARRIVAL_LOST || arrival == ARRIVAL_UNKNOWN;
 }
 
-bool interrupted_check_targets(
-    const struct operation_entry *entry, const struct model *model, struct error *error)
-{
-    int node;
-    return interrupted_trace_all(entry, model, &node) != ARRIVAL_PENDING ||
-           error_set(error,
-               "%s doesn't answer, and may have the only copy of the most recently moved keys. "
-               "Recover its shard as slotctl check advises, and then resume",
-               finding_node_name(model, node).text);
-}
-
 void interrupted_read(const struct model *model, struct operation_entries *entries)
 {
     size_t kept = 0;
@@ -231,6 +220,7 @@ static bool interrupted_may_have_stranded(
     struct slot_set arriving = { { 0 } };
     bool is_unfinished = false;
     if (entry->running || strcmp(outcome, "cancelled") == 0 ||
+        json_object_get(entry->state, "opens_slots") == NULL ||
         !operation_about_is_of(entry->about, model))
         return false;
     operation_about_add_arriving(entry->about, model, primary, &arriving);
@@ -247,38 +237,60 @@ static bool interrupted_may_have_stranded(
     return is_unfinished;
 }
 
-static unsigned interrupted_find_stranding_among(
-    const struct operation_entries *entries, const struct model *model, int primary)
-{
-    for (size_t i = 0; i < entries->count; i++)
-        if (interrupted_may_have_stranded(&entries->items[i], model, primary))
-            return entries->items[i].number;
-    return 0;
-}
-
 unsigned interrupted_find_stranding(const struct model *model, int primary)
 {
     struct operation_entries entries;
+    unsigned number = 0;
     operation_file_read_all(&entries);
-    unsigned number = interrupted_find_stranding_among(&entries, model, primary);
+    for (size_t i = 0; i < entries.count && number == 0; i++)
+        if (interrupted_may_have_stranded(&entries.items[i], model, primary))
+            number = entries.items[i].number;
     operation_file_free_all(&entries);
     return number;
+}
+
+static struct model_lost_target interrupted_lost_target_of(
+    const struct operation_entry *entry, const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]) &&
+            interrupted_may_have_stranded(entry, model, i))
+            return (struct model_lost_target){ entry->number, model->nodes[i]->id };
+    bool is_gone = interrupted_may_have_stranded(entry, model, MODEL_NOBODY);
+    return (struct model_lost_target){ .operation = is_gone ? entry->number : 0 };
 }
 
 struct model_lost_target interrupted_find_lost_target(const struct model *model)
 {
     struct operation_entries entries;
+    struct model_lost_target target = { 0 };
     operation_file_read_all(&entries);
-    struct model_lost_target target = { .operation = interrupted_find_stranding_among(
-                                            &entries, model, MODEL_NOBODY) };
-    for (int i = 0; i < (int)model->node_count && target.operation == 0; i++) {
-        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
-            target =
-                (struct model_lost_target){ interrupted_find_stranding_among(&entries, model, i),
-                    model->nodes[i]->id };
-    }
+    for (size_t i = 0; i < entries.count && target.operation == 0; i++)
+        target = interrupted_lost_target_of(&entries.items[i], model);
     operation_file_free_all(&entries);
     return target;
+}
+
+bool interrupted_check_lost_target(
+    const struct model *model, struct model_lost_target target, struct error *error)
+{
+    return target.operation == 0 ||
+           error_set(error,
+               "%s. Keep its files, and recover it as slotctl check advises, or give up these keys "
+               "with slotctl resume %u --forget",
+               open_slots_describe_lost_target(model, &target).text, target.operation);
+}
+
+bool interrupted_check_targets(
+    const struct operation_entry *entry, const struct model *model, struct error *error)
+{
+    int node;
+    if (interrupted_trace_all(entry, model, &node) == ARRIVAL_PENDING)
+        return error_set(error,
+            "%s doesn't answer, and may have the only copy of the most recently moved keys. "
+            "Recover its shard as slotctl check advises, and then resume",
+            finding_node_name(model, node).text);
+    return interrupted_check_lost_target(model, interrupted_lost_target_of(entry, model), error);
 }
 
 static bool interrupted_moves_only_to(const json_t *about, const struct node_id *id)

@@ -28,6 +28,9 @@ struct slot_set interrupted_find_arriving(const struct model *model, int primary
 unsigned interrupted_find_stranding(const struct model *model, int primary);
 /* Such an operation whose target is down, or is no longer in the cluster. */
 struct model_lost_target interrupted_find_lost_target(const struct model *model);
+/* False if there is such a target. The error says how to recover it. */
+bool interrupted_check_lost_target(
+    const struct model *model, struct model_lost_target target, struct error *error);
 /* Forgets the operations whose only target has left the cluster without any keys. */
 void interrupted_forget_moves_to(const struct node_id *id);
 /* Whether keys that the operation has moved may have been lost with their target, before a replica
@@ -37,7 +40,8 @@ bool interrupted_may_have_lost_keys(
 /* The same for any unfinished operation, if the successor of its target is known to lack writes. If
  * that is only possible, returns false, but sets `warning`, which is empty otherwise. */
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning);
-/* False if that can't be told yet, because such a target is down and hasn't been replaced. */
+/* False if a target of the operation may have the only copy of moved keys, but is down and hasn't
+ * been replaced, or has been forgotten. */
 bool interrupted_check_targets(
     const struct operation_entry *entry, const struct model *model, struct error *error);
 /* From now on, interrupted reshards and rebalances continue with the node that replaces another. */

@@ -263,7 +263,7 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "unconfirmed",
+    static const char *const inherited[] = { "note", "took_effect", "opens_slots", "unconfirmed",
         "first_started" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
@@ -486,12 +486,22 @@ void operation_file_set_unconfirmed(
     operation_file_write_state(file);
 }
 
-void operation_file_took_effect(struct operation_file *file)
+static void operation_file_set_flag(struct operation_file *file, const char *name)
 {
-    if (file != NULL && json_object_get(file->state, "took_effect") == NULL) {
-        json_object_set_new(file->state, "took_effect", json_true());
+    if (file != NULL && json_object_get(file->state, name) == NULL) {
+        json_object_set_new(file->state, name, json_true());
         operation_file_write_state(file);
     }
+}
+
+void operation_file_took_effect(struct operation_file *file)
+{
+    operation_file_set_flag(file, "took_effect");
+}
+
+void operation_file_opens_slots(struct operation_file *file)
+{
+    operation_file_set_flag(file, "opens_slots");
 }
 
 /* All IDs have the same length, so the file stays valid even if the write is cut short. */

@@ -52,6 +52,9 @@ const json_t *operation_file_get_note(const struct operation_file *file);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);
+/* Immediately saves that the operation moves keys with MIGRATE, so that an interruption can leave
+ * the keys of a slot on two nodes. NULL is fine. */
+void operation_file_opens_slots(struct operation_file *file);
 /* Immediately saves the {"replid", "offset"} that a replica of the target needs to have all keys
  * that were moved there, and takes ownership of it. NULL: a replica has them. `file` may be
  * NULL. */

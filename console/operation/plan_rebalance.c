@@ -6,6 +6,7 @@
 #include "console/model/open_slots.h"
 #include "console/model/slot_load.h"
 #include "console/operation/balance.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_risks.h"
 #include "console/operation/plan_text.h"
@@ -325,7 +326,9 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     int *owners = memory_alloc(SLOT_COUNT * sizeof *owners);
     struct balance balance = { .loads = loads, .owners = owners, .node_count = model->node_count };
     balance.nodes = memory_alloc_zeroed(model->node_count, sizeof *balance.nodes);
+    /* A rebalance replaces an interrupted one, and thus the only record of its lost target. */
     bool good = plan_rebalance_check(model, error) &&
+                interrupted_check_lost_target(model, interrupted_find_lost_target(model), error) &&
                 plan_rebalance_check_emptied(model, request, error) &&
                 plan_rebalance_read_loads(model, plan, loads, error) &&
                 plan_rebalance_choose_nodes(model, request, balance.nodes, error);

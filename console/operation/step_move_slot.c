@@ -19,6 +19,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/operation/operation_file.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -158,6 +159,7 @@ static void step_slot_on_importing(
 void step_move_slot_begin(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
+    operation_file_opens_slots(step_file(slot->operation->whole));
     step_slot_ask(slot, move->target, STEP_TRIES, step_slot_on_importing, "SETSLOT", "IMPORTING",
         step_slot_node_id(slot->operation, move->source));
 }

@@ -910,8 +910,12 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
             "%s", slotctl_output);
         slotctl("-p %d --yes backup %s%d", port, scratch_path("backup"), i);
         cr_expect(slotctl_printed(states[i]), "%s", slotctl_output);
+        for (int c = 0; c < 2; c++) {
+            cr_expect_eq(slotctl("-p %d --yes %s", port, c == 0 ? "resume 1" : "rebalance"), 1);
+            cr_expect(slotctl_printed("give up these keys"), "%s", slotctl_output);
+        }
     }
-    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("so keep its files"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1 --forget", port), 0, "%s", slotctl_output);
     slotctl("-p %d check", port);
