@@ -259,15 +259,15 @@ static void findings_find_last_seen(
     }
 }
 
-/* A slotd replica takes over from a primary that comes back without its data, unless it has
- * cluster-replica-no-failover. A Redis or Valkey replica deletes its own data, too. */
+/* Whether a replica would take over if the primary came back without its data. */
 static bool findings_has_holder(const struct model *model, int primary)
 {
     int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
     unsigned count = model_shard_replicas(model, shard, replicas);
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *replica = model->nodes[replicas[r]];
-        if (model_node_is_slotd(replica) && !model_node_is_lost(replica) && !replica->no_failover &&
+        if (recovery_notices_empty_primary(replica) && !model_node_is_lost(replica) &&
+            !replica->no_failover &&
             recovery_find(model, primary, replicas[r]).copy == RECOVERY_FULL_COPY)
             return true;
     }

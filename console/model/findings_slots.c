@@ -177,8 +177,7 @@ static bool findings_advise_on_old_id(struct finding *finding, const struct mode
     return true;
 }
 
-/* A replica of Redis or Valkey copies a primary that returns before the election, even if that
- * primary is empty. */
+/* A replica may copy a primary that returns before the election, even if that primary is empty. */
 static void findings_advise_waiting(struct finding *finding, const struct model *model, int primary,
     const struct recovery *recovery)
 {
@@ -187,7 +186,8 @@ static void findings_advise_waiting(struct finding *finding, const struct model 
     if (recovery->copy != RECOVERY_FULL_COPY && replica->figures_at != 0)
         text_print(
             loss, sizeof loss, " (%s)", recovery_describe_loss(model, primary, recovery).text);
-    if (recovery->takes_over && replica->figures.keys > 0 && !model_node_is_slotd(replica))
+    if (recovery->takes_over && replica->figures.keys > 0 &&
+        !recovery_notices_empty_primary(replica))
         text_print(caution, sizeof caution, ". Don't restart %s until then",
             finding_node_name(model, primary).text);
     finding_advise(finding, "wait: %s will take over%s%s",

@@ -18,6 +18,11 @@ bool recovery_saves_nothing(const struct model_node *node)
     return model_node_saving(node) == MODEL_SAVES_NOTHING;
 }
 
+bool recovery_notices_empty_primary(const struct model_node *replica)
+{
+    return model_node_is_slotd(replica) && !replica->figures.info_refused;
+}
+
 /* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first
  * one, nodes report their start time instead. */
 static bool recovery_has_rdb(const struct model_node *node)

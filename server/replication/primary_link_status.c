@@ -124,6 +124,14 @@ void primary_link_set_lost_data(uint64_t generation, bool lost)
     pthread_mutex_unlock(&mutex);
 }
 
+void primary_link_set_info_refused(uint64_t generation, bool refused)
+{
+    pthread_mutex_lock(&mutex);
+    if (primary_link_status_is_about(generation, true))
+        current.info_refused = refused;
+    pthread_mutex_unlock(&mutex);
+}
+
 void primary_link_set_failure(uint64_t generation, const char *text, bool gives_up)
 {
     pthread_mutex_lock(&mutex);

@@ -160,6 +160,7 @@ Test(last_copy_primary, flushed_redis_primary_that_refuses_info_is_not_replaced,
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "SET key v");
     wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_info_number(replica, "master_info_refused"), 1);
     node_wait_aof_rewrite(replica);
     node_stop(replica);
     node_expect(primary, "OK", "FLUSHALL");

@@ -437,3 +437,17 @@ Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
 }
+
+Test(console_lost_keys, a_replica_that_is_refused_info_does_not_protect_unsaved_keys)
+{
+    fake_cluster_silence(model, 7004);
+    fake_cluster_set_saving(model, 7001, "", "no");
+    for (int is_refused = 0; is_refused < 2; is_refused++) {
+        fake_cluster_say(model, 7005,
+            scratch_printf("slotd_version:0.1.0\r\nrole:slave\r\nmaster_link_status:up\r\n"
+                           "master_info_refused:%d\r\ndb0:keys=5461,expires=0\r\n",
+                is_refused));
+        fake_cluster_update(model);
+        cr_expect_eq(fake_cluster_finding(model, "nothing-saved") != NULL, is_refused);
+    }
+}
