@@ -55,10 +55,25 @@ static struct finding_text check_describe_slots(const struct model *model)
     return text;
 }
 
+/* Lists the losses, because another console may have found some that the user hasn't seen. Those
+ * that this run finds are not dismissed. Returns false if no node answers. */
+static bool check_dismiss(struct cli *cli)
+{
+    int64_t now = client_wall_clock();
+    struct model *model = cli_model(cli);
+    if (model == NULL)
+        return false;
+    for (unsigned i = 0; i < model->log.loss_count; i++)
+        if (model->log.losses[i].wall <= now)
+            cli_print(cli, "dismissing: %s\n", model->log.losses[i].text);
+    lost_keys_dismiss(model, now);
+    return true;
+}
+
 static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    if (arguments->values[CHECK_DISMISS] != NULL)
-        lost_keys_dismiss(cli_model_unasked(cli), client_wall_clock());
+    if (arguments->values[CHECK_DISMISS] != NULL && !check_dismiss(cli))
+        return CLI_NO_CONNECTION;
     bool quiet = arguments->values[CHECK_QUIET] != NULL;
     bool hot_keys = arguments->values[CHECK_HOT_KEYS] != NULL;
     struct model *model = cli_find_all(cli, hot_keys, quiet);

@@ -285,38 +285,41 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
 
-/* The node that was last seen as the primary, or as the replica, of this primary's slots; NULL:
- * there is none. */
-static const struct model_node *lost_keys_find_last_seen(
+/* The latest sighting of a primary, or of a replica, with this primary's slots; NULL: there is
+ * none. */
+static const struct model_last_seen *lost_keys_find_in_role(
     const struct model *model, const struct model_node *primary, bool as_replica)
 {
-    const struct model_node *found = NULL;
+    const struct model_last_seen *found = NULL;
     bool had_slots = primary->last_seen.slots > 0 && !primary->last_seen.is_replica;
     if (had_slots && !as_replica && lost_keys_has_same_slots(&primary->last_seen, primary))
-        return primary;
-    for (size_t i = 0; primary->slot_count > 0 && i < model->node_count; i++) {
-        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        return &primary->last_seen;
+    for (size_t i = 0; primary->slot_count > 0 && i <= model->node_count; i++) {
+        const struct model_last_seen *seen =
+            i < model->node_count ? &model->nodes[i]->last_seen : &primary->predecessor;
         if (seen->is_replica == as_replica && lost_keys_has_same_slots(seen, primary) &&
             (!had_slots || seen->wall > primary->last_seen.wall) &&
-            (found == NULL || seen->wall > found->last_seen.wall))
-            found = model->nodes[i];
+            (found == NULL || seen->wall > found->wall))
+            found = seen;
     }
     return found;
 }
 
-/* The node that was last seen with the keys of this primary's slots; NULL: there is none. If
- * slotctl ran only during an outage, that is a replica. */
-static const struct model_node *lost_keys_find_last_owner(
+/* When the keys of this primary's slots were last seen; NULL: never. If slotctl ran only during an
+ * outage, they were seen on a replica. */
+static const struct model_last_seen *lost_keys_find_last_seen(
     const struct model *model, const struct model_node *primary)
 {
-    const struct model_node *owner = lost_keys_find_last_seen(model, primary, false),
-                            *replica = lost_keys_find_last_seen(model, primary, true);
+    const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
+                                 *replica = lost_keys_find_in_role(model, primary, true);
     if (owner == NULL || replica == NULL)
         return owner != NULL ? owner : replica;
-    return replica->last_seen.wall > owner->last_seen.wall &&
-                   replica->last_seen.keys > owner->last_seen.keys
-               ? replica
-               : owner;
+    return replica->wall > owner->wall && replica->keys > owner->keys ? replica : owner;
+}
+
+static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
+{
+    return model->merged_wall > seen->wall ? model->merged_wall - seen->wall : 0;
 }
 
 /* Whether the primary is the process that was seen, or that the replica had followed. If it has been
@@ -350,7 +353,7 @@ static int64_t lost_keys_count_left(
 static int64_t lost_keys_count_unexpired(
     const struct model *model, const struct model_last_seen *seen)
 {
-    return recovery_count_unexpired(seen, model->merged_wall - seen->wall);
+    return recovery_count_unexpired(seen, lost_keys_age(model, seen));
 }
 
 /* Whether a primary lacks most of the unexpired keys that were seen, if these are more than
@@ -379,11 +382,11 @@ static bool lost_keys_has_received(
 static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i],
-                                *owner = lost_keys_find_last_owner(model, node);
-        if (owner != NULL && lost_keys_has_shrunk(model, &owner->last_seen, node, FEW) &&
-            10 * node->figures.keys < lost_keys_count_unexpired(model, &owner->last_seen) &&
-            lost_keys_has_received(model, &owner->last_seen, node))
+        const struct model_node *node = model->nodes[i];
+        const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
+        if (seen != NULL && lost_keys_has_shrunk(model, seen, node, FEW) &&
+            10 * node->figures.keys < lost_keys_count_unexpired(model, seen) &&
+            lost_keys_has_received(model, seen, node))
             return true;
     }
     return false;
@@ -434,17 +437,16 @@ static enum lost_keys_result lost_keys_decide(
 {
     if (!lost_keys_has_answered(node))
         return LOST_KEYS_UNDECIDED;
-    const struct model_node *owner = lost_keys_find_last_owner(model, node);
-    if (owner == NULL || node->shard < 0)
+    const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
+    if (seen == NULL || node->shard < 0)
         return LOST_KEYS_NONE;
     bool has_rolled_back =
-        !lost_keys_is_same_process(&owner->last_seen, node) &&
-        (owner == node || node->figures.uptime * 1000 <= model_last_seen_age(model, owner)) &&
-        recovery_count_rolled_back(&owner->last_seen, node) > 0;
-    if (!has_rolled_back && !lost_keys_are_missing(model, &owner->last_seen, node))
+        !lost_keys_is_same_process(seen, node) &&
+        (seen == &node->last_seen || node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
+        recovery_count_rolled_back(seen, node) > 0;
+    if (!has_rolled_back && !lost_keys_are_missing(model, seen, node))
         return LOST_KEYS_NONE;
-    return lost_keys_is_pending(model, &owner->last_seen, node) ? LOST_KEYS_MISSING
-                                                                : LOST_KEYS_LOST;
+    return lost_keys_is_pending(model, seen, node) ? LOST_KEYS_MISSING : LOST_KEYS_LOST;
 }
 
 /* Whether some of the node's keys may be on the target of an open slot. */
@@ -464,7 +466,7 @@ static bool lost_keys_is_awaited(const struct model *model, int index)
         return false; /* it still has the keys */
     for (size_t i = 0;
          former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++)
-        if (lost_keys_find_last_owner(model, model->nodes[i]) == former)
+        if (lost_keys_find_last_seen(model, model->nodes[i]) == &former->last_seen)
             return lost_keys_must_wait(lost_keys_decide(model, model->nodes[i]));
     return false;
 }
@@ -475,10 +477,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_node *node = model->nodes[index];
     enum lost_keys_result result =
         lost_keys_is_awaited(model, index) ? LOST_KEYS_UNDECIDED : lost_keys_decide(model, node);
-    const struct model_node *owner = lost_keys_find_last_owner(model, node);
-    if (result != LOST_KEYS_LOST || owner == NULL)
+    const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
+    if (result != LOST_KEYS_LOST || seen == NULL)
         return result;
-    const struct model_last_seen *seen = &owner->last_seen;
     char shard[16];
     text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
     for (unsigned i = 0; i < known_count; i++)
@@ -489,8 +490,8 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                    ? LOST_KEYS_LOST
                    : LOST_KEYS_NONE;
     struct format lost, keys, age;
-    int64_t unseen = model_last_seen_age(model, owner), uptime = node->figures.uptime * 1000;
-    bool restarted = owner == node || (seen->is_replica && uptime <= unseen);
+    int64_t unseen = lost_keys_age(model, seen), uptime = node->figures.uptime * 1000;
+    bool restarted = seen == &node->last_seen || (seen->is_replica && uptime <= unseen);
     /* A successor that has started in the meantime may have had the keys when it took over. */
     const char *cause = restarted          ? "was restarted"
                         : uptime <= unseen ? "took over or was restarted"

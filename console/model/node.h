@@ -276,6 +276,9 @@ struct model_node {
     int64_t certificate_end; /* seconds since 1970; 0: it has shown no certificate */
     char run_id[41];
     struct model_last_seen last_seen; /* set by console/operation/last_seen.h */
+    /* The same for the node that was last seen with this primary's slots, if it has left the
+     * cluster since. */
+    struct model_last_seen predecessor;
     struct model_settings settings;
     struct model_migration migrations[MODEL_MIGRATIONS]; /* some of those in progress */
     struct model_stray *strays; /* owned; by slot; as last counted, see key_count.h */

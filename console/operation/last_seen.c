@@ -154,15 +154,18 @@ static void last_seen_add_loss(struct last_seen_losses *losses, const struct mod
         losses->events[losses->count++] = *loss;
 }
 
-/* Collects the losses from the file and from the model. */
+/* Collects the losses from the file and from the model. If the clock has been set back, a dismissal
+ * in the future would hide new losses, and a loss in the future couldn't be dismissed. */
 static void last_seen_gather_losses(
     const json_t *all, const struct model *model, struct last_seen_losses *losses)
 {
+    int64_t now = client_wall_clock();
     *losses = (struct last_seen_losses){ .dismissed = model->log.dismissed };
     for (size_t i = 0; i < model->node_count; i++) {
         json_t *entry = json_object_get(all, model->nodes[i]->id.text);
         int64_t dismissed = json_integer_value(json_object_get(entry, "dismissed"));
-        losses->dismissed = dismissed > losses->dismissed ? dismissed : losses->dismissed;
+        if (dismissed > losses->dismissed && dismissed <= now)
+            losses->dismissed = dismissed;
     }
     for (size_t i = 0, l; i < model->node_count; i++) {
         json_t *entry = json_object_get(all, model->nodes[i]->id.text), *json;
@@ -177,7 +180,7 @@ static void last_seen_gather_losses(
             const char *id = json_string_value(json_object_get(json, "node"));
             if (id != NULL)
                 node_id_parse(bytes_of(id), &node);
-            struct model_event loss = lost_keys_event(&node, at, certain);
+            struct model_event loss = lost_keys_event(&node, at < now ? at : now, certain);
             text_print(loss.text, sizeof loss.text, "%s", text);
             last_seen_add_loss(losses, &loss);
         }
@@ -260,6 +263,17 @@ static bool last_seen_keep_cluster(json_t *all, const struct model *model)
     return changed;
 }
 
+/* What was last seen of a former member of this cluster; all zeroes for any other entry. */
+static struct model_last_seen last_seen_parse_former(
+    const struct model *model, const json_t *cluster, const char *key, const json_t *entry)
+{
+    struct node_id id;
+    if (!json_equal(cluster, json_object_get(entry, "cluster")) ||
+        !node_id_parse(bytes_of(key), &id) || model_find_id(model, &id) != MODEL_NOBODY)
+        return (struct model_last_seen){ 0 };
+    return last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
+}
+
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots)
 {
     struct error error;
@@ -269,18 +283,36 @@ int64_t last_seen_count_forgotten(const struct model *model, const struct slot_s
     int64_t keys = 0;
     json_object_foreach(all, key, entry)
     {
-        struct node_id id;
-        if (!json_equal(cluster, json_object_get(entry, "cluster")) ||
-            !node_id_parse(bytes_of(key), &id) || model_find_id(model, &id) != MODEL_NOBODY)
-            continue;
-        struct model_last_seen seen =
-            last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
+        struct model_last_seen seen = last_seen_parse_former(model, cluster, key, entry);
         if (seen.slots > 0 && !seen.is_replica && seen.first_slot < SLOT_COUNT &&
             slot_set_has(slots, seen.first_slot))
             keys += recovery_count_unexpired(&seen, client_wall_clock() - seen.wall);
     }
     json_decref(all);
     return keys;
+}
+
+/* Sets last_seen and predecessor of the model's nodes. */
+static void last_seen_recall(json_t *all, struct model *model)
+{
+    json_t *cluster = last_seen_find_cluster(all, model), *entry;
+    const char *key;
+    for (size_t i = 0; i < model->node_count; i++) {
+        entry = json_object_get(all, model->nodes[i]->id.text);
+        model->nodes[i]->last_seen =
+            last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
+        model->nodes[i]->predecessor = (struct model_last_seen){ 0 };
+    }
+    json_object_foreach(all, key, entry)
+    {
+        struct model_last_seen seen = last_seen_parse_former(model, cluster, key, entry);
+        int owner = seen.slots > 0 && seen.first_slot < SLOT_COUNT
+                        ? model->slots[seen.first_slot].owner
+                        : MODEL_NOBODY;
+        if (owner != MODEL_NOBODY && lost_keys_has_same_slots(&seen, model->nodes[owner]) &&
+            seen.wall > model->nodes[owner]->predecessor.wall)
+            model->nodes[owner]->predecessor = seen;
+    }
 }
 
 /* --- The whole --- */
@@ -306,11 +338,9 @@ bool last_seen_update(struct model *model, bool reports)
         json_decref(all);
         all = json_object();
     }
-    for (size_t i = 0; i < model->node_count; i++) {
-        json_t *entry = json_object_get(all, model->nodes[i]->id.text);
-        model->nodes[i]->last_seen =
-            last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
-    }
+    last_seen_recall(all, model);
+    if (model->log.dismissed > client_wall_clock())
+        model->log.dismissed = 0;
     last_seen_gather_losses(all, model, &losses);
     for (int i = 0; i < (int)model->node_count; i++) {
         enum lost_keys_result result =

@@ -497,6 +497,43 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
 }
 
+/* Another tool cleans up before slotctl runs again. */
+Test(console_recovery, a_loss_is_reported_after_the_old_primary_has_been_forgotten, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *old = cluster->nodes[0], *other = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(other)),
+               *id = scratch_printf("%s", node_id(old));
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("%s status", options);
+    node_kill(old);
+    node_expect(other, "OK", "CLUSTER FORGET %s", id);
+    struct node *successor = cluster_add_node(cluster, NULL);
+    node_expect(successor, "OK", "CLUSTER ADDSLOTSRANGE 0 8191");
+    node_expect(other, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(successor));
+    expect_found(node_port(other), "keys-lost", "warning", "has lost 900 of 900 keys");
+    slotctl("%s check --dismiss", options);
+    cr_expect(slotctl_printed("dismissing: shard"), "%s", slotctl_output);
+    slotctl("%s check", options);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(console_recovery, a_dismissal_in_the_future_hides_no_loss, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *primary = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("-p %d check --dismiss", port);
+    cr_assert_eq(shell_run(20000, &slotctl_output,
+                     "cd $XDG_STATE_HOME/slotctl && grep -q dismissed last_seen.json && "
+                     "sed -i -E 's/(\"dismissed\": ?)[0-9]/\\19/g' last_seen.json"),
+        0);
+    node_kill(primary);
+    node_restart(primary);
+    expect_found(port, "keys-lost", "warning", "has lost 900 of 900 keys");
+}
+
 /* Each plan is safe when it is made, and runs after the primary has failed or returned. */
 Test(console_recovery, a_plan_is_checked_again_when_it_runs)
 {

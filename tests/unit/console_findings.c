@@ -1043,7 +1043,8 @@ Test(console_findings, name_nodes_that_are_swapped_out)
 Test(console_findings, each_has_a_test)
 {
     static const char *const files[] = { "findings", "findings_load", "findings_growth", "fix",
-        "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership", "tls" };
+        "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership", "tls",
+        "interrupted" };
     const struct finding_row *row;
     const char *tests = "";
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
