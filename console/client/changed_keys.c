@@ -206,6 +206,21 @@ static void changed_keys_take_copy(struct changed_keys *feed, const struct bytes
         feed->receiver.key(feed->receiver.context, database, argv[2], false);
 }
 
+/* If STORE is repeated, Redis writes to the last key, but COMMAND GETKEYS may name another. */
+static void changed_keys_take_store(
+    struct changed_keys *feed, const struct bytes *argv, size_t argc)
+{
+    size_t options = bytes_is(argv[0], "sort") ? 2 : bytes_is(argv[0], "georadius") ? 6 : 5;
+    size_t destination = 0;
+    for (size_t i = options; i + 1 < argc; i++)
+        if (bytes_is(argv[i], "store") || bytes_is(argv[i], "storedist"))
+            destination = ++i;
+        else if (bytes_is(argv[i], "by") || bytes_is(argv[i], "get"))
+            i++;
+    if (destination != 0)
+        feed->receiver.key(feed->receiver.context, feed->database, argv[destination], false);
+}
+
 static void changed_keys_take_flush(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)
 {
@@ -245,6 +260,9 @@ static const struct {
     { "hdel", changed_keys_take_deletion },
     { "move", changed_keys_take_move },
     { "copy", changed_keys_take_copy },
+    { "sort", changed_keys_take_store },
+    { "georadius", changed_keys_take_store },
+    { "georadiusbymember", changed_keys_take_store },
     { "function", changed_keys_take_function },
     { "flushall", changed_keys_take_flush },
     { "flushdb", changed_keys_take_flush },

@@ -108,6 +108,10 @@ static void follow_random_writes(const char *program)
     raw_close(raw);
     node_expect(source, "OK", "RENAME from to"); /* another slot */
     node_expect(source, "1", "DEL stale");
+    node_expect(source, "1", "GEOADD places 13 38 here");
+    node_expect(source, "1", "GEORADIUS places 13 38 5 km STORE unused STORE near");
+    node_expect(source, "1", "GEORADIUSBYMEMBER places here 5 km STORE unused STOREDIST far");
+    node_expect(source, "1", "SORT places BY store STORE get STORE sorted");
     node_expect(source, "*", "XADD events 1-1 f v");
     node_expect(source, "OK", "XGROUP CREATE events readers 0");
     node_expect(source, "1", "WAIT 1 0"); /* returns when the writes have been copied */
