@@ -493,10 +493,12 @@ static bool import_write_command(const struct import *import, struct buffer *lin
 static json_t *import_about(const struct import *import)
 {
     struct buffer line = { 0 };
-    char summary[ADDRESS_TEXT_MAX + 60], from[ADDRESS_TEXT_MAX];
+    char summary[ADDRESS_TEXT_MAX + 120], from[ADDRESS_TEXT_MAX];
     address_format(from, &import->sources[0]);
-    snprintf(
-        summary, sizeof summary, "copy about %lld keys from %s", (long long)import->total, from);
+    snprintf(summary, sizeof summary, "copy about %lld keys from %s%s", (long long)import->total,
+        from,
+        import->replace && !import->follow ? " (with --replace, but resume overwrites no keys)"
+                                           : "");
     bool secret = import_write_command(import, &line);
     buffer_append_text(&line, import->room.accepted ? " --accept-loss" : "");
     buffer_append_text(&line, import->follow ? " --follow" : "");
