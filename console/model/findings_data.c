@@ -38,6 +38,15 @@ static void findings_find_lost_keys(
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "");
     }
+    if (model->log.loss_count < MODEL_LOSSES_MAX)
+        return;
+    struct finding *more = finding_add(findings, row, model, MODEL_NOBODY,
+        "other shards may have lost keys, too: slotctl lists only %d losses at a time",
+        MODEL_LOSSES_MAX);
+    more->severity = FINDING_WARNING;
+    more->is_logged = more->once = true;
+    finding_advise(
+        more, "copy the files of all nodes, and then dismiss the listed losses to see any others");
 }
 
 /* Shown until a replica takes over, or keys-lost is reported. */

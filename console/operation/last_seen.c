@@ -208,11 +208,12 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     return changed;
 }
 
-/* Any node of the shard may have files from before the loss, as a former primary does. */
+/* Any node of the shard may have files from before the loss, as a former primary does. If the list
+ * is full, any shard may have lost keys. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
 {
     for (size_t i = 0; i < model->node_count; i++)
-        model->nodes[i]->has_lost_keys = false;
+        model->nodes[i]->has_lost_keys = losses->count == MODEL_LOSSES_MAX;
     for (unsigned i = 0; i < losses->count; i++) {
         int node = model_find_id(model, &losses->events[i].node);
         if (node == MODEL_NOBODY || !node_id_is_set(&losses->events[i].node))
@@ -345,10 +346,11 @@ bool last_seen_update(struct model *model, bool reports)
     for (int i = 0; i < (int)model->node_count; i++) {
         enum lost_keys_result result =
             lost_keys_compare(model, i, losses.events, losses.count, &loss);
+        bool is_deferred = result == LOST_KEYS_LOST && losses.count == MODEL_LOSSES_MAX;
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
         model->nodes[i]->has_pending_loss = result == LOST_KEYS_MISSING;
-        if (!lost_keys_must_wait(result))
+        if (!lost_keys_must_wait(result) && !is_deferred) /* it is found again after a dismissal */
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);

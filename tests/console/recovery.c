@@ -534,6 +534,22 @@ Test(console_recovery, a_dismissal_in_the_future_hides_no_loss, CASE_TEST)
     expect_found(port, "keys-lost", "warning", "has lost 900 of 900 keys");
 }
 
+Test(console_recovery, losses_that_do_not_fit_in_the_list_are_reported_later, CASE_TEST)
+{
+    cluster = cluster_start(17, 0, "cluster-node-timeout 60000\n");
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", KEYS);
+    slotctl("-p %d status", port);
+    for (int i = 0; i < cluster->count; i++) {
+        node_kill(cluster->nodes[i]);
+        node_restart(cluster->nodes[i]);
+    }
+    expect_found(port, "keys-lost", "warning", "lists only 16 losses");
+    slotctl("-p %d check --dismiss", port);
+    expect_found(port, "keys-lost", "warning", "has lost");
+    cr_expect_not(slotctl_printed("lists only"), "%s", slotctl_output);
+}
+
 /* Each plan is safe when it is made, and runs after the primary has failed or returned. */
 Test(console_recovery, a_plan_is_checked_again_when_it_runs)
 {
