@@ -157,7 +157,7 @@ static int resume_fail_gone(
     return cli_fail(cli, CLI_PROBLEM,
         "this operation can't be %s, because node %.8s is no longer in the cluster. It may have "
         "the "
-        "only copy of keys that were moved to it, so keep its files, start it if it is down, and "
+        "only copy of keys that were moved to it, so copy its files before you start it, and "
         "bring it back with slotctl fix. To do without it, run slotctl resume %u --forget, and "
         "repeat the command with another node",
         back ? "undone" : "finished", gone, entry->number);

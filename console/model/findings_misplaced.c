@@ -390,8 +390,9 @@ static void findings_find_lost_target(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s",
         open_slots_describe_lost_target(model, target).text);
     finding_advise(finding,
-        "keep the files of that node, bring it back, and run slotctl check again. If its keys "
-        "can't be recovered, give them up with slotctl resume %u --forget",
+        "copy the files of that node before you start it. If it rejoins as a replica, it deletes "
+        "its keys, and you have to restore them from the copy with slotctl restore FILE --missing. "
+        "Otherwise run slotctl check again. To give up these keys, run slotctl resume %u --forget",
         target->operation);
 }
 

@@ -276,7 +276,7 @@ bool interrupted_check_lost_target(
 {
     return target.operation == 0 ||
            error_set(error,
-               "%s. Keep its files, and recover it as slotctl check advises, or give up these keys "
+               "%s. Copy its files, and recover it as slotctl check advises, or give up these keys "
                "with slotctl resume %u --forget",
                open_slots_describe_lost_target(model, &target).text, target.operation);
 }

@@ -916,7 +916,7 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
         }
     }
     cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("so keep its files"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("so copy its files"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1 --forget", port), 0, "%s", slotctl_output);
     slotctl("-p %d check", port);
     cr_expect_not(slotctl_printed("only copy"), "%s", slotctl_output);
