@@ -6,7 +6,9 @@
 #include "console/model/changes.h"
 #include "console/model/findings_flapping.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,15 +58,39 @@ static void findings_find_silence(
             start);
 }
 
-static const struct finding_row findings_of_silence[] = {
+/* Any repair could merge them, or move keys from one to the other. */
+static void findings_find_two_clusters(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct guard_strangers strangers = guard_find_strangers(model);
+    if (strangers.one == MODEL_NOBODY)
+        return;
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
+        "%s and %s are in two different clusters: if these meet, one of them will delete keys",
+        finding_node_name(model, strangers.one).text,
+        finding_node_name(model, strangers.other).text);
+    if (strangers.link == MODEL_NOBODY)
+        finding_advise(finding, "start slotctl again with the nodes of only one cluster");
+    else
+        finding_advise(finding,
+            "%s knows nodes of both, so don't run CLUSTER MEET on it. First %s. Then stop it, and "
+            "start slotctl again",
+            finding_node_name(model, strangers.link).text,
+            recovery_backup_describe_memory(model, strangers.link).text);
+}
+
+/* While one of these holds, nothing else can be checked. */
+static const struct finding_row findings_of_obstacles[] = {
     { "no-answer", FINDING_PROBLEM, 0, findings_find_silence,
         "if they are on this network, they can't reach any node either", FINDING_AT_NODE },
+    { "two-clusters", FINDING_PROBLEM, 0, findings_find_two_clusters,
+        "nothing, as long as the clusters stay apart", FINDING_IN_GOSSIP },
     { NULL },
 };
 
 /* The order in which kinds are checked. A cause has to be found before its effects. Among findings
  * of equal severity, earlier kinds are shown first. */
-static const struct finding_row *const findings_tables[] = { findings_of_silence,
+static const struct finding_row *const findings_tables[] = { findings_of_obstacles,
     findings_of_hidden_keys, findings_of_slots, findings_of_misplaced_keys, findings_of_data,
     findings_of_nodes, findings_of_gossip, findings_of_certificates, findings_of_writes,
     findings_of_replicas, findings_of_clients, findings_of_limits, findings_of_settings,
@@ -292,7 +318,7 @@ static void findings_keep(struct findings *findings, struct findings *before)
 {
     size_t left = 0;
     for (size_t i = 0; i < before->total; i++) {
-        if (before->items[i]->row == findings_of_silence) {
+        if (before->items[i]->row == findings_of_obstacles) {
             before->items[left++] = before->items[i];
         } else {
             MEMORY_RESERVE(findings->items, findings->capacity, findings->total + 1);
@@ -302,13 +328,12 @@ static void findings_keep(struct findings *findings, struct findings *before)
     before->total = left;
 }
 
-/* If no node answers, nothing else is known. */
 static void findings_look_for_all(const struct model *model, struct findings *findings)
 {
     for (size_t t = 0; t < FINDINGS_TABLES; t++) {
         for (const struct finding_row *row = findings_tables[t]; row->name != NULL; row++)
             row->find(row, model, findings);
-        if (findings_tables[t] == findings_of_silence && findings->total > 0)
+        if (findings_tables[t] == findings_of_obstacles && findings->total > 0)
             return;
     }
 }
@@ -327,7 +352,8 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
         qsort_r(found.items, found.total, sizeof *found.items, findings_compare, &now);
     findings_count(&found, now);
     findings_log_new(model, &model->findings, &found, now, wall);
-    if (found.count > 0 && found.items[0]->row == findings_of_silence)
+    if (found.count > 0 && (found.items[0]->row->find == findings_find_silence ||
+                               found.items[0]->row->find == findings_find_two_clusters))
         findings_keep(&found, &model->findings); /* it is unknown whether they are resolved */
     findings_log_over(model, &model->findings, &found, now, wall);
     findings_flapping_remember(model, &found, now);

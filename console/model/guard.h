@@ -83,6 +83,12 @@ bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 
+/* Two primaries that claim the same slot in separate clusters, and a node that knows both. While
+ * the model has such a pair, the guard permits nothing. MODEL_NOBODY: there is no such node. */
+struct guard_strangers {
+    int one, other, link;
+};
+struct guard_strangers guard_find_strangers(const struct model *model);
 /* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: which node would delete keys. Empty if
  * guard_permits the request. */
 struct finding_text guard_describe_claims(

@@ -21,6 +21,45 @@ static bool guard_is_alone(const struct model *model, int node)
     return model->nodes[node]->view.line_count == 1;
 }
 
+static bool guard_knows(const struct model *model, int viewer, int about)
+{
+    return model_find_line(model, viewer, about) != NULL;
+}
+
+/* Whether both are in a cluster with other nodes, but know no owner of slots in common. Each knows
+ * itself, so they don't know each other either. */
+static bool guard_are_strangers(const struct model *model, int one, int other)
+{
+    if (!model_node_responds(model->nodes[one]) || !model_node_responds(model->nodes[other]) ||
+        model->nodes[one]->view.line_count < 2 || model->nodes[other]->view.line_count < 2)
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if ((i == one || i == other || model->nodes[i]->slot_count > 0) &&
+            guard_knows(model, one, i) && guard_knows(model, other, i))
+            return false;
+    return true;
+}
+
+struct guard_strangers guard_find_strangers(const struct model *model)
+{
+    struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
+    for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &model->slots[s];
+        if (slot->second_owner == MODEL_NOBODY ||
+            (slot->owner == pair.one && slot->second_owner == pair.other))
+            continue;
+        pair.one = slot->owner;
+        pair.other = slot->second_owner;
+        if (!guard_are_strangers(model, pair.one, pair.other))
+            continue;
+        for (int i = 0; i < (int)model->node_count; i++)
+            if (guard_knows(model, i, pair.one) && guard_knows(model, i, pair.other))
+                pair.link = i;
+        return pair;
+    }
+    return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
+}
+
 static bool guard_endangers_slot(
     const struct model *model, const struct guard_request *request, unsigned slot)
 {

@@ -687,6 +687,34 @@ Test(console_fix, a_forgotten_target_forgets_a_removed_node_too, CASE_TEST)
     cr_expect_null(strstr(node_text(target, "CLUSTER NODES"), id));
 }
 
+Test(console_fix, a_forgotten_node_does_not_lead_into_another_cluster, CASE_TEST)
+{
+    struct cluster *own = cluster_start(2, 0, "%s", "");
+    struct node *stranger = node_start("cluster-enabled yes\n"), *spare[2];
+    const char *ids[2];
+    for (int i = 0; i < 2; i++) {
+        spare[i] = cluster_add_node(own, NULL);
+        ids[i] = scratch_printf("%s", node_id(spare[i]));
+        cluster_meet_node(own, spare[i]);
+    }
+    struct node *forgotten = spare[0], *reused = spare[1];
+    cluster_fill(own, "k", 100);
+    node_expect(forgotten, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(own->nodes[0]));
+    slotctl("-p %d status", cluster_first_port(own));
+    node_stop(forgotten);
+    node_expect(reused, "OK", "CLUSTER RESET");
+    for (int i = 0; i < 4; i++)
+        node_text(own->nodes[i / 2], "CLUSTER FORGET %s", ids[i % 2]);
+    node_expect(reused, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    node_expect(reused, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(stranger));
+    wait_until(20000, cluster_sees(reused, stranger, "master"));
+    node_restart(forgotten);
+    expect_found(cluster_first_port(own), "two-clusters", "problem", "two different clusters");
+    cr_expect_eq(slotctl("-p %d --yes fix", cluster_first_port(own)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("knows nodes of both"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(own, "k", 100), 0, "%s", slotctl_output);
+}
+
 /* Redis 7.2 and later forget a node a second time if it rejoins within a minute. */
 Test(console_fix, a_former_target_with_keys_is_not_lost_from_sight, CASE_TEST)
 {
