@@ -192,3 +192,36 @@ bool spare_find_swap(const struct model *model, int shard, int *own, int *other)
     }
     return false;
 }
+
+/* A running primary with slots, but without a working replica; or MODEL_NOBODY. */
+static int spare_find_orphan(const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->slot_count > 0 && !model_node_is_lost(model->nodes[i]) &&
+            model_best_replica(model, model->nodes[i]) == MODEL_NOBODY)
+            return i;
+    return MODEL_NOBODY;
+}
+
+struct finding_text spare_describe_migration(const struct model *model, int primary, size_t added)
+{
+    struct finding_text text = { "" };
+    int orphan = spare_find_orphan(model), replicas[MODEL_REPLICAS_MAX];
+    int shard = model->nodes[primary]->shard;
+    unsigned count =
+        orphan != MODEL_NOBODY && shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    for (unsigned r = 0; r < count && text.text[0] == '\0'; r++) {
+        const struct model_node *replica = model->nodes[replicas[r]];
+        if (!model_node_is_lost(replica) &&
+            strcmp(replica->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0 &&
+            (int64_t)(count + added) >
+                setting_number(&replica->settings, SETTING_MIGRATION_BARRIER, 1))
+            text_print(text.text, sizeof text.text,
+                "warning: %s has no working replica, so replica %s may migrate to it, which can "
+                "leave %s without a synchronized replica. To prevent that, first run slotctl "
+                "config set cluster-allow-replica-migration no",
+                finding_node_name(model, orphan).text, finding_node_name(model, replicas[r]).text,
+                finding_node_name(model, primary).text);
+    }
+    return text;
+}

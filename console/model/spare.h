@@ -20,5 +20,9 @@ int spare_find_replica(const struct model *model, int shard);
  * shard on another host, that can be swapped so that neither shard is on a single host. False:
  * there are none. */
 bool spare_find_swap(const struct model *model, int shard, int *own, int *other);
+/* Redis and Valkey count new replicas as spare ones before they have synchronized. If adding that
+ * many to this primary may make one of its present replicas migrate to another shard, returns a
+ * warning; otherwise the text is empty. */
+struct finding_text spare_describe_migration(const struct model *model, int primary, size_t added);
 
 #endif

@@ -247,6 +247,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         for (size_t i = 0; i < count; i++)
             plan_add_step(plan, PLAN_SYNC, (int)i, peer);
         plan_add_note_risks(plan, model, count, primary);
+        plan_note_migration(plan, model, primary, count);
     } else {
         if (model->nodes[primary]->figures.libraries > 0)
             plan_note(plan, "the function libraries of %s are copied", plan->nodes[peer].name);

@@ -107,6 +107,13 @@ void plan_note_needed_replica(struct plan *plan, const struct model *model, int 
         plan_note(plan, "%s", need.text);
 }
 
+void plan_note_migration(struct plan *plan, const struct model *model, int primary, size_t added)
+{
+    struct finding_text risk = spare_describe_migration(model, primary, added);
+    if (risk.text[0] != '\0')
+        plan_note(plan, "%s", risk.text);
+}
+
 /* --- empty nodes --- */
 
 /* Another node of its cluster, preferably one that it can reach. */

@@ -337,6 +337,25 @@ Test(console_last_copy, a_replica_of_a_replaced_primary_stands_for_the_successor
     plan_free(&plan);
 }
 
+/* 7002 has no replica. */
+Test(console_last_copy, adding_a_replica_warns_that_another_may_migrate)
+{
+    struct plan plan;
+    struct error error;
+    int spare = fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    struct address address = model->nodes[spare]->address;
+    fake_cluster_silence(model, 7004);
+    for (int allows = 1; allows >= 0; allows--) {
+        setting_keep(&model->nodes[fake_cluster_find(model, 7005)]->settings,
+            BYTES("cluster-allow-replica-migration"), bytes_of(allows ? "yes" : "no"));
+        cr_assert(plan_add(model, &address, 1, fake_cluster_find(model, 7001), &plan, &error), "%s",
+            error.text);
+        cr_expect_eq(
+            strstr(plan.notes, "replica 7005 may migrate") != NULL, allows, "%s", plan.notes);
+        plan_free(&plan);
+    }
+}
+
 Test(console_last_copy, only_a_move_is_resumed_with_the_successor_of_a_lost_node)
 {
     const char *id = fake_cluster_id(0);
