@@ -134,6 +134,8 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
 {
     struct slot_set moving = { 0 }, disputed = { 0 }, lost = { 0 };
     backup->missing = (struct slot_set){ 0 };
+    if (!guard_check_one_cluster(model, &backup->error))
+        return false;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         const struct model_slot *slot = &model->slots[i];
         if (slot->migrating_to != MODEL_NOBODY || slot->importing_at != MODEL_NOBODY)

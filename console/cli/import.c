@@ -18,6 +18,7 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
@@ -558,6 +559,9 @@ static int import_announce(struct import *import)
     struct cli *cli = import->cli;
     struct format count;
     int64_t others = cli_databases_sum(&import->databases, false);
+    struct error error;
+    if (!guard_check_one_cluster(cli->model, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (cli->model->served < SLOT_COUNT)
         return cli_fail(cli, CLI_PROBLEM,
             "%u slots are not served, so their keys can't be written; slotctl check shows the "

@@ -13,6 +13,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/operation/operation_file.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -387,6 +388,8 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
         code = cli_fail(cli, CLI_USAGE, "%s", error.text);
     else if (cli_model(cli) == NULL)
         code = CLI_NO_CONNECTION;
+    else if (!guard_check_one_cluster(cli->model, &error))
+        code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     else
         code = restore_do(restore);
     cli_functions_free(&restore->functions);

@@ -430,11 +430,8 @@ bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
     int node = request->node, peer = request->peer;
-    struct guard_strangers strangers = guard_find_strangers(model);
-    if (strangers.one != MODEL_NOBODY)
-        return error_set(error, "%s and %s are in two different clusters: see slotctl check",
-            finding_node_name(model, strangers.one).text,
-            finding_node_name(model, strangers.other).text);
+    if (!guard_check_one_cluster(model, error))
+        return false;
     if (request->action == GUARD_JOIN || request->action == GUARD_MEET ||
         request->action == GUARD_RAISE_EPOCH)
         return guard_check_claims(model, request, error);

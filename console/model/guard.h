@@ -89,6 +89,8 @@ struct guard_strangers {
     int one, other, link;
 };
 struct guard_strangers guard_find_strangers(const struct model *model);
+/* False if there is such a pair. */
+bool guard_check_one_cluster(const struct model *model, struct error *error);
 /* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: which node would delete keys. Empty if
  * guard_permits the request. */
 struct finding_text guard_describe_claims(

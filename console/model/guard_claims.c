@@ -26,12 +26,12 @@ static bool guard_knows(const struct model *model, int viewer, int about)
     return model_find_line(model, viewer, about) != NULL;
 }
 
-/* Whether both are in a cluster with other nodes, but know no owner of slots in common. Each knows
- * itself, so they don't know each other either. */
+/* Whether both answer, but know no owner of slots in common. Each knows itself, so they don't know
+ * each other either. */
 static bool guard_are_strangers(const struct model *model, int one, int other)
 {
     if (!model_node_responds(model->nodes[one]) || !model_node_responds(model->nodes[other]) ||
-        model->nodes[one]->view.line_count < 2 || model->nodes[other]->view.line_count < 2)
+        !model->nodes[one]->has_view || !model->nodes[other]->has_view)
         return false;
     for (int i = 0; i < (int)model->node_count; i++)
         if ((i == one || i == other || model->nodes[i]->slot_count > 0) &&
@@ -55,9 +55,21 @@ struct guard_strangers guard_find_strangers(const struct model *model)
         for (int i = 0; i < (int)model->node_count; i++)
             if (guard_knows(model, i, pair.one) && guard_knows(model, i, pair.other))
                 pair.link = i;
-        return pair;
+        /* No node knows the ID of one that has only lost its nodes.conf. */
+        if (pair.link != MODEL_NOBODY ||
+            !(guard_is_alone(model, pair.one) || guard_is_alone(model, pair.other)))
+            return pair;
     }
     return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
+}
+
+bool guard_check_one_cluster(const struct model *model, struct error *error)
+{
+    struct guard_strangers strangers = guard_find_strangers(model);
+    return strangers.one == MODEL_NOBODY ||
+           error_set(error, "%s and %s are in two different clusters: see slotctl check",
+               finding_node_name(model, strangers.one).text,
+               finding_node_name(model, strangers.other).text);
 }
 
 static bool guard_endangers_slot(

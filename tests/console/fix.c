@@ -690,7 +690,7 @@ Test(console_fix, a_forgotten_target_forgets_a_removed_node_too, CASE_TEST)
 Test(console_fix, a_forgotten_node_does_not_lead_into_another_cluster, CASE_TEST)
 {
     struct cluster *own = cluster_start(2, 0, "%s", "");
-    struct node *stranger = node_start("cluster-enabled yes\n"), *spare[2];
+    struct node *spare[2];
     const char *ids[2];
     for (int i = 0; i < 2; i++) {
         spare[i] = cluster_add_node(own, NULL);
@@ -706,8 +706,6 @@ Test(console_fix, a_forgotten_node_does_not_lead_into_another_cluster, CASE_TEST
     for (int i = 0; i < 4; i++)
         node_text(own->nodes[i / 2], "CLUSTER FORGET %s", ids[i % 2]);
     node_expect(reused, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
-    node_expect(reused, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(stranger));
-    wait_until(20000, cluster_sees(reused, stranger, "master"));
     node_restart(forgotten);
     expect_found(cluster_first_port(own), "two-clusters", "problem", "two different clusters");
     cr_expect_eq(slotctl("-p %d --yes fix", cluster_first_port(own)), 1, "%s", slotctl_output);
