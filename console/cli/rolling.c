@@ -465,6 +465,9 @@ static void rolling_name_rest(const struct rolling *rolling)
             "%s may lack writes, so don't fail over to it before it has had a full sync, unless "
             "slotctl check advises that because its primary has failed\n",
             node->name);
+    if (model->log.loss_count > 0)
+        buffer_append_text(&error, "don't continue before you know why keys were lost, and make "
+                                   "sure that the command restarts only one node\n");
     buffer_append_text(&error, "to continue with the remaining nodes: ");
     rolling_write_rest(rolling, false, &error);
     cli_fail(rolling->cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
@@ -629,6 +632,37 @@ static int rolling_check_successors(struct cli *cli, const struct cli_nodes *nod
     return CLI_DONE;
 }
 
+static bool rolling_has_placeholder(const struct cli_arguments *arguments, const char *placeholder)
+{
+    for (int i = 0; i < arguments->count; i++)
+        if (strstr(arguments->words[i], placeholder) != NULL)
+            return true;
+    return false;
+}
+
+/* A command that names only a host may restart all nodes there, including a primary that hasn't
+ * handed over. */
+static int rolling_check_hosts(
+    struct cli *cli, const struct cli_nodes *nodes, const struct cli_arguments *arguments)
+{
+    if (!rolling_has_placeholder(arguments, "{host}") ||
+        rolling_has_placeholder(arguments, "{port}") || rolling_has_placeholder(arguments, "{id}"))
+        return CLI_DONE;
+    for (size_t i = 0; i < nodes->count; i++) {
+        const struct cli_node *node = &nodes->items[i];
+        for (int n = 0; n < (int)cli->model->node_count; n++) {
+            const struct model_node *other = cli->model->nodes[n];
+            if (!node_id_equal(&other->id, &node->id) &&
+                strcmp(other->address.ip, node->address.ip) == 0)
+                return cli_fail(cli, CLI_USAGE,
+                    "%s and %s have the same host, so this command could restart both at once. Use "
+                    "{port} or {id} in it, so that it restarts only one node",
+                    node->name, finding_node_name(cli->model, n).text);
+        }
+    }
+    return CLI_DONE;
+}
+
 /* Leaves out the nodes that already run the program, unless they are `named` by --full-sync, and
  * checks that it can replace the others. */
 static int rolling_prepare_replacement(
@@ -700,6 +734,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
         code = rolling_prepare_replacement(cli, &nodes, &named, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE)
+        code = rolling_check_hosts(cli, &nodes, arguments);
+    if (code == CLI_DONE)
         code = rolling_check_keys(cli, &nodes);
     if (code == CLI_DONE)
         code = rolling_check_disks(cli, &nodes);
@@ -740,7 +776,8 @@ const struct cli_command rolling_command = {
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
-        "replaced with the node's values. The command must not return before the node has stopped. "
+        "replaced with the node's values. The command must restart only that node, and must not "
+        "return before it has stopped. If nodes share a host, {host} alone is refused. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
         "Nothing is run if a node is down at the start, if one of these primaries has no replica, "
         "or if a replica lacks JSON documents. Other users can see the command's "

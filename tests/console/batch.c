@@ -681,6 +681,16 @@ static int start_cluster_for_rolling(struct node **primary, int *replica_port)
     return cluster_first_port(cluster);
 }
 
+Test(console_batch, rolling_refuses_a_command_for_a_host_with_several_nodes)
+{
+    struct node *primary;
+    int replica, port = start_cluster_for_rolling(&primary, &replica);
+    cr_expect_eq(slotctl("-p %d -n rolling --at %d echo {host}", port, replica), 2);
+    cr_expect(slotctl_printed("have the same host"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d -n rolling --at %d echo {host}:{port}", port, replica), 0, "%s",
+        slotctl_output);
+}
+
 Test(console_batch, rolling_commands_do_not_read_the_batch)
 {
     struct node *primary;
