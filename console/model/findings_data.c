@@ -189,10 +189,12 @@ static void findings_find_last_copy(
         if (is_refilled) {
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
-                "repair the connection, %srun SAVE on %s, and add the keys of its RDB file: %s "
-                "restore FILE --missing. Then restart %s, and let it synchronize",
+                "repair the connection, %s%s. Then add them: %s restore FILE --missing. Existing "
+                "keys keep the primary's values, so keep the copy. Finally, restart %s, and let it "
+                "synchronize",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
-                recovery_advise_on_siblings(model, index, i).text, finding->name,
+                recovery_advise_on_siblings(model, index, i).text,
+                recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text, finding->name);
             findings_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
@@ -218,9 +220,10 @@ static void findings_find_last_copy(
             text_print(instead, sizeof instead,
                 " --accept-loss. This deletes keys that clients create after the backup, and "
                 "undoes changes to existing keys since the primary started %s ago. If those matter "
-                "more than the changes that it has lost, instead run SAVE on %s, add the keys of "
-                "its RDB file with slotctl restore FILE --missing, and restart it",
-                format_duration(&uptime, primary->figures.uptime * 1000), finding->name);
+                "more than the changes that it has lost, instead %s. Then restore them, keep the "
+                "copy, and restart %s",
+                format_duration(&uptime, primary->figures.uptime * 1000),
+                recovery_backup_describe_memory(model, i).text, finding->name);
             text_print(save, sizeof save,
                 "%ssave the primary's keys, so that slotctl restore FILE --missing can add them "
                 "later (this also brings back keys that were deleted after its last save): "

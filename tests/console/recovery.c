@@ -316,7 +316,8 @@ Test(console_recovery, the_last_copy_is_added_to_a_primary_with_new_keys, LONG_T
     cluster_fill(cluster, "new", KEYS);
     slotctl("-p %d --yes fix", port);
     expect_found(port, "last-copy", "problem", "lost writes in a restart");
-    cr_assert(slotctl_printed("restore FILE --missing. Then restart"), "%s", slotctl_output);
+    cr_assert(slotctl_printed("copy its RDB file") && slotctl_printed("so keep the copy"), "%s",
+        slotctl_output);
     node_expect(replica, "OK", "SAVE");
     cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, node_path(replica, "dump.rdb")),
         0, "%s", slotctl_output);
