@@ -40,6 +40,15 @@ static bool guard_are_strangers(const struct model *model, int one, int other)
     return true;
 }
 
+/* Whether the viewer knows this node, or is unknown to it but knows another node of its cluster. */
+static bool guard_leads_to(const struct model *model, int viewer, int node)
+{
+    for (int i = 0; i < (int)model->node_count && !guard_knows(model, node, viewer); i++)
+        if (guard_knows(model, viewer, i) && guard_knows(model, node, i))
+            return true;
+    return guard_knows(model, viewer, node);
+}
+
 struct guard_strangers guard_find_strangers(const struct model *model)
 {
     struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
@@ -53,7 +62,8 @@ struct guard_strangers guard_find_strangers(const struct model *model)
         if (!guard_are_strangers(model, pair.one, pair.other))
             continue;
         for (int i = 0; i < (int)model->node_count; i++)
-            if (guard_knows(model, i, pair.one) && guard_knows(model, i, pair.other))
+            if (i != pair.one && i != pair.other && guard_leads_to(model, i, pair.one) &&
+                guard_leads_to(model, i, pair.other))
                 pair.link = i;
         /* No node knows the ID of one that has only lost its nodes.conf. */
         if (pair.link != MODEL_NOBODY ||
