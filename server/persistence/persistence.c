@@ -207,32 +207,38 @@ static glob_t persistence_find_copies(const char *end)
     return copies;
 }
 
+static off_t persistence_file_size(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 ? status.st_size : 0;
+}
+
 static size_t persistence_find_largest(const glob_t *files)
 {
     size_t largest = 0;
-    off_t most = 0;
-    for (size_t i = 0; i < files->gl_pathc; i++) {
-        struct stat status;
-        if (stat(files->gl_pathv[i], &status) == 0 && status.st_size > most) {
-            most = status.st_size;
+    for (size_t i = 1; i < files->gl_pathc; i++)
+        if (persistence_file_size(files->gl_pathv[i]) >
+            persistence_file_size(files->gl_pathv[largest]))
             largest = i;
-        }
-    }
     return largest;
 }
 
-/* The oldest and the largest copy stay, too: if a primary keeps crashing, one of them has the data
- * from before the crashes. */
+/* If a primary keeps crashing, the newest copies are nearly empty. So a copy that is more than twice
+ * as large as every newer one stays, too. The sizes of such copies form a geometric series. */
 static void persistence_remove_old_copies(const char *newest)
 {
     glob_t copies = persistence_find_copies("*[0-9]");
     size_t largest = persistence_find_largest(&copies);
-    for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++) {
+    off_t newer = 0; /* the size of the largest newer copy that stays */
+    for (size_t i = copies.gl_pathc; i-- > 1;) {
         const char *name = copies.gl_pathv[i];
-        if (i != largest && strcmp(name, newest) != 0 && unlink(name) == 0)
-            log_write(LOG_WARNING,
-                "Deleted %s: only the oldest copy, the largest and the %d newest ones are kept",
-                name, NEWEST_COPIES);
+        off_t size = persistence_file_size(name);
+        if (i + NEWEST_COPIES >= copies.gl_pathc || i == largest || size / 2 > newer ||
+            strcmp(name, newest) == 0)
+            newer = size > newer ? size : newer;
+        else if (unlink(name) == 0)
+            log_write(
+                LOG_WARNING, "Deleted %s: there are at least %d newer copies", name, NEWEST_COPIES);
     }
     globfree(&copies);
 }

@@ -346,6 +346,25 @@ Test(last_copy_files, replica_saves_values_that_are_newer_than_an_unknown_rdb_fi
         file_exists(node_path(replica, scratch_printf("%.*s", (int)strcspn(first, " "), first))));
 }
 
+/* The oldest copy is from an earlier incident, and the newest ones from a series of crashes. */
+Test(last_copy_files, a_copy_stays_while_all_newer_ones_are_much_smaller, CASE_TEST)
+{
+    static const int sizes[] = { 9000, 100, 5000, 100, 100, 100 };
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "");
+    const char *paths[6];
+    for (int i = 0; i < 6; i++) {
+        paths[i] = node_path(replica, scratch_printf("dump.rdb.replaced-100000000000%d", i));
+        file_write_text(paths[i], scratch_printf("%0*d", sizes[i], 0));
+    }
+    node_expect(primary, "OK", "SET key value");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, !file_exists(paths[1]));
+    cr_expect(file_exists(paths[2]) && !file_exists(paths[3]), "%s", node_log(replica));
+}
+
 /* Clients have used the empty primary for so long that it stays. What the replica has is saved. */
 Test(last_copy_files, replica_that_returns_late_saves_its_data)
 {
