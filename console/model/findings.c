@@ -88,6 +88,12 @@ static const struct finding_row findings_of_obstacles[] = {
     { NULL },
 };
 
+static bool findings_is_obstacle(const struct finding *finding)
+{
+    return finding->row->find == findings_find_silence ||
+           finding->row->find == findings_find_two_clusters;
+}
+
 /* The order in which kinds are checked. A cause has to be found before its effects. Among findings
  * of equal severity, earlier kinds are shown first. */
 static const struct finding_row *const findings_tables[] = { findings_of_obstacles,
@@ -305,6 +311,11 @@ static void findings_log_over(struct model *model, const struct findings *before
         const struct finding *finding = before->items[i];
         if (finding->logged < 0 || finding->once || findings_find(after, finding) != NULL)
             continue;
+        int node =
+            node_id_is_set(&finding->node) ? model_find_id(model, &finding->node) : MODEL_NOBODY;
+        if (finding->severity != FINDING_PROBLEM && !finding->explains && node != MODEL_NOBODY &&
+            model_node_is_lost(model->nodes[node]))
+            continue; /* the warning isn't resolved: its node can no longer be checked */
         char over[40], past[sizeof finding->logged_text];
         snprintf(over, sizeof over,
             "resolved after %.20s: ", format_duration(&age, now - finding->since));
@@ -313,12 +324,12 @@ static void findings_log_over(struct model *model, const struct findings *before
     }
 }
 
-/* Appends the previous findings to the new ones, except the finding that no node answers. */
+/* Appends the previous findings to the new ones, except an obstacle, which has been found again. */
 static void findings_keep(struct findings *findings, struct findings *before)
 {
     size_t left = 0;
     for (size_t i = 0; i < before->total; i++) {
-        if (before->items[i]->row == findings_of_obstacles) {
+        if (findings_is_obstacle(before->items[i])) {
             before->items[left++] = before->items[i];
         } else {
             MEMORY_RESERVE(findings->items, findings->capacity, findings->total + 1);
@@ -352,8 +363,7 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
         qsort_r(found.items, found.total, sizeof *found.items, findings_compare, &now);
     findings_count(&found, now);
     findings_log_new(model, &model->findings, &found, now, wall);
-    if (found.count > 0 && (found.items[0]->row->find == findings_find_silence ||
-                               found.items[0]->row->find == findings_find_two_clusters))
+    if (found.count > 0 && findings_is_obstacle(found.items[0]))
         findings_keep(&found, &model->findings); /* it is unknown whether they are resolved */
     findings_log_over(model, &model->findings, &found, now, wall);
     findings_flapping_remember(model, &found, now);
