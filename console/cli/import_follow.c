@@ -99,7 +99,7 @@ static void follow_on_key(void *context, uint64_t database, struct bytes name, b
     struct import *import = follow->import;
     if (import->failure[0] != '\0' ||
         (import->databases.only >= 0 && database != (uint64_t)import->databases.only) ||
-        (import->match != NULL && !glob_matches(bytes_of(import->match), name, false)))
+        (import->match != NULL && !glob_matches_key(bytes_of(import->match), name)))
         return;
     if (!deletes && follow->written.count == 0)
         cli_key_list_add(&follow->written, name);

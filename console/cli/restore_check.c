@@ -26,7 +26,7 @@ bool restore_wants(struct restore *restore, const struct restore_file *file,
     struct cli_database *database =
         cli_databases_find(&restore->databases, restore->cli, input->database);
     *counter = NULL;
-    if (restore->match.data != NULL && !glob_matches(restore->match, key->name, false))
+    if (restore->match.data != NULL && !glob_matches_key(restore->match, key->name))
         return false;
     unsigned slot = slot_of_key(key->name);
     if (file->has_slots && !slot_set_has(&file->slots, slot) && !slot_set_has(&file->open, slot))

@@ -89,3 +89,9 @@ Test(glob, recognizes_patterns)
     cr_assert_not(glob_is_pattern(BYTES("abc]")));
     cr_assert_not(glob_is_pattern(((struct bytes){ "\0", 1 })));
 }
+
+Test(glob, only_a_lone_star_matches_the_empty_key)
+{
+    cr_expect(glob_matches_key(BYTES("*"), BYTES("")));
+    cr_expect_not(glob_matches_key(BYTES("?*"), BYTES("")));
+}
