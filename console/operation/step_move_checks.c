@@ -242,12 +242,19 @@ static void step_check_on_settings(void *context, struct client_answer *answer)
                       answer->reply != NULL &&
                       !step_check_has_setting(answer->reply, "appendonly", "no") &&
                       !step_check_has_setting(answer->reply, "aof-use-rdb-preamble", "yes");
-    if (!atomic->says_misconf && !omits_keys) {
+    /* Redis completes an import even if it has answered NOREPLICAS to every key, and a replica can
+     * fail at any time. */
+    const struct model_node *target = step_node_in_model(operation, operation->move->target);
+    bool may_drop_keys = operation->move->method.commands == MIGRATION_REDIS &&
+                         atomic->members == 1 && target != NULL &&
+                         target->figures.good_replicas >= 0;
+    if (!atomic->says_misconf && !omits_keys && !may_drop_keys) {
         step_check_disks(operation);
         return;
     }
     text_print(reason, sizeof reason, "%s %s", atomic->member,
         atomic->says_misconf ? "can't write to its disk"
+        : may_drop_keys      ? "has min-replicas-to-write, so an atomic migration could lose keys"
         : answer->error != NULL
             ? "refuses CONFIG GET, so its AOF may not have an RDB preamble"
             : "has an AOF without an RDB preamble, which can miss arriving keys");

@@ -229,6 +229,15 @@ Test(atomic_peers, redis_moves_atomically_where_it_is_safe, LONG_TEST)
     for (int i = 0; i < 2; i++)
         node_expect(cluster->nodes[i], "OK", "FUNCTION FLUSH");
 
+    /* This node would reject the key, but complete the migration. */
+    node_expect(first, "OK", "SET {c}last copy");
+    node_expect(second, "OK", "CONFIG SET min-replicas-to-write 1");
+    cr_expect_eq(reshard(first, second, "7365"), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has min-replicas-to-write"), "%s", slotctl_output);
+    node_expect(second, "OK", "CONFIG SET min-replicas-to-write 0");
+    node_expect(first, "copy", "GET {c}last");
+    slotctl("-p %d --yes fix slots-open", node_port(first));
+
     node_expect(second, "OK", "CONFIG SET rdb-key-save-delay 100000");
     cr_assert_neq(node_text(first, "CLUSTER MIGRATION IMPORT 3168 3168")[0], '-');
     cr_expect_eq(reshard(second, first, "0"), 1);
