@@ -155,11 +155,10 @@ static int resume_fail_gone(
     struct cli *cli, const struct operation_entry *entry, const char *gone, bool back)
 {
     return cli_fail(cli, CLI_PROBLEM,
-        "this operation can't be %s, because node %.8s is no longer in the cluster. It may have "
-        "the "
-        "only copy of keys that were moved to it, so copy its files before you start it, and "
-        "bring it back with slotctl fix. To do without it, run slotctl resume %u --forget, and "
-        "repeat the command with another node",
+        "this operation can't be %s, because node %.8s is no longer in the cluster. That node may "
+        "have the only copy of the keys that were moved to it, so copy its files before you start "
+        "it, and then run slotctl fix. To continue without it, run slotctl resume %u --forget, "
+        "and repeat the command with another node",
         back ? "undone" : "finished", gone, entry->number);
 }
 

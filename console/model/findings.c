@@ -66,7 +66,7 @@ static void findings_find_two_clusters(
     if (strangers.one == MODEL_NOBODY)
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "%s and %s are in two different clusters: if these meet, one of them will delete keys",
+        "%s and %s are in two different clusters: if the clusters merge, keys will be lost",
         finding_node_name(model, strangers.one).text,
         finding_node_name(model, strangers.other).text);
     if (strangers.link == MODEL_NOBODY)
@@ -84,7 +84,7 @@ static const struct finding_row findings_of_obstacles[] = {
     { "no-answer", FINDING_PROBLEM, 0, findings_find_silence,
         "if they are on this network, they can't reach any node either", FINDING_AT_NODE },
     { "two-clusters", FINDING_PROBLEM, 0, findings_find_two_clusters,
-        "nothing, as long as the clusters stay apart", FINDING_IN_GOSSIP },
+        "nothing, as long as the clusters remain separate", FINDING_IN_GOSSIP },
     { NULL },
 };
 

@@ -22,9 +22,9 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 int interrupted_find_restarted(const struct model *model);
 /* The slots that unfinished operations were moving to the shard of this primary. */
 struct slot_set interrupted_find_arriving(const struct model *model, int primary);
-/* The number of an unfinished operation that may have left keys on this primary although no slot
- * is open toward it; 0: there is none. A source forgets that a slot is open in a failover of Redis,
- * and when it forgets the target. */
+/* The number of an unfinished operation that may have left keys on this primary, although no node
+ * reports their slots as open; 0: there is none. That happens after a failover of a Redis source,
+ * and after CLUSTER FORGET of the target. */
 unsigned interrupted_find_stranding(const struct model *model, int primary);
 /* Such an operation whose target is down, or is no longer in the cluster. */
 struct model_lost_target interrupted_find_lost_target(const struct model *model);

@@ -13,8 +13,9 @@ enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that k
 
 /* Sets node->last_seen of the model's nodes, looks for keys that were lost since then, and saves
  * what the nodes have now, the model's losses and their dismissal. reports: the saved losses and
- * the lost target of an unfinished move also become findings at the next merge. Sets has_lost_keys in either case. Writes the file only if it
- * is out of date. False: it can't be written, so nothing is remembered. */
+ * the lost target of an unfinished move also become findings at the next merge. Sets has_lost_keys
+ * in either case. Writes the file only if it is out of date. False: it can't be written, so nothing
+ * is remembered. */
 bool last_seen_update(struct model *model, bool reports);
 /* How many keys without an expiry the former members of the cluster had when they were last seen
  * with some of these slots. Reads the file. */

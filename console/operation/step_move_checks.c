@@ -254,7 +254,7 @@ static void step_check_on_settings(void *context, struct client_answer *answer)
     }
     text_print(reason, sizeof reason, "%s %s", atomic->member,
         atomic->says_misconf ? "can't write to its disk"
-        : may_drop_keys      ? "has min-replicas-to-write, so an atomic migration could lose keys"
+        : may_drop_keys      ? "has min-replicas-to-write set, so an atomic move could lose keys"
         : answer->error != NULL
             ? "refuses CONFIG GET, so its AOF may not have an RDB preamble"
             : "has an AOF without an RDB preamble, which can miss arriving keys");
