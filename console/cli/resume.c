@@ -73,7 +73,6 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(state, "note");
     json_object_del(state, "took_effect");
     json_object_del(state, "unconfirmed");
-    json_object_del(state, "first_started");
     json_object_update(object, state);
     json_object_update(object, entry->about);
     json_object_del(object, "before");

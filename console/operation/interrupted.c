@@ -175,15 +175,13 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
     operation_file_free_all(&entries);
 }
 
-/* uptime_in_seconds may be up to one second too low, so this assumes the earliest possible start. */
 static bool interrupted_has_restarted(
     const struct operation_entry *entry, const struct model_node *node)
 {
-    const json_t *began = json_object_get(entry->state, "first_started");
-    int64_t started =
-        client_wall_clock() - (client_now() - node->figures_at) - (node->figures.uptime + 1) * 1000;
-    return json_object_get(json_object_get(entry->about, "without_aof"), node->id.text) != NULL &&
-           !node->replica && finding_has_figures(node) && json_integer_value(began) < started;
+    const json_t *run_id =
+        json_object_get(json_object_get(entry->about, "without_aof"), node->id.text);
+    return json_string_length(run_id) > 0 && !node->replica && finding_has_figures(node) &&
+           strcmp(json_string_value(run_id), node->run_id) != 0;
 }
 
 int interrupted_find_restarted(const struct model *model)

@@ -263,7 +263,7 @@ static json_t *operation_about_without_aof(const struct plan *plan)
     json_t *nodes = json_object();
     for (int i = 0; i < (int)plan->node_count; i++)
         if (plan->nodes[i].lacks_aof && plan_moves_keys_of(plan, i))
-            json_object_set_new(nodes, plan->nodes[i].id.text, json_true());
+            json_object_set_new(nodes, plan->nodes[i].id.text, json_string(plan->nodes[i].run_id));
     return nodes;
 }
 

@@ -263,13 +263,11 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "opens_slots", "unconfirmed",
-        "first_started" };
+    static const char *const inherited[] = { "note", "took_effect", "opens_slots", "unconfirmed" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
     };
-    json_object_set(file->state, "first_started", json_object_get(file->state, "started"));
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         if (json_object_get(before, inherited[i]) != NULL)
             json_object_set(file->state, inherited[i], json_object_get(before, inherited[i]));
@@ -282,15 +280,19 @@ static bool operation_file_is_repeated(const struct operation_entry *entry, cons
     return !entry->running && operation_about_repeats(about, entry->about);
 }
 
-/* The state of the last operation that the new one repeats; NULL: there is none. */
-static const json_t *operation_file_find_repeated(
-    const struct operation_entries *entries, const json_t *about)
+/* Returns the state of the last operation that the new one repeats, or NULL. The new one gets its
+ * run IDs, so that a restart in between is still noticed. */
+static const json_t *operation_file_inherit(const struct operation_entries *entries, json_t *about)
 {
-    const json_t *state = NULL;
-    for (size_t i = 0; i < entries->count; i++)
-        if (operation_file_is_repeated(&entries->items[i], about))
-            state = entries->items[i].state;
-    return state;
+    for (size_t i = entries->count; i-- > 0;) {
+        const struct operation_entry *entry = &entries->items[i];
+        if (operation_file_is_repeated(entry, about)) {
+            json_object_update(json_object_get(about, "without_aof"),
+                json_object_get(entry->about, "without_aof"));
+            return entry->state;
+        }
+    }
+    return NULL;
 }
 
 /* Removes files of ended operations that are old, that are too many, or that the new one
@@ -369,7 +371,7 @@ enum operation_file_result operation_file_create(
         if (!operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
         else if (operation_file_write(folder, number, about,
-                     operation_file_find_repeated(&entries, about), file, error))
+                     operation_file_inherit(&entries, about), file, error))
             result = OPERATION_FILE_OPEN;
         if (result == OPERATION_FILE_OPEN)
             operation_file_clean(folder, &entries, about);

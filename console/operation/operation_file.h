@@ -78,8 +78,8 @@ struct operation_entry {
     bool running;
     json_t *about; /* owned */
     /* {"outcome", "text", "pid", "host", "started", "changed": milliseconds since 1970,
-     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect", "unconfirmed" (by
-     * target) and "first_started", which a resumed operation keeps}; owned */
+     * "slots_done", "slots_total", "keys_done", perhaps "note", "took_effect" and "unconfirmed"
+     * (by target), which a resumed operation keeps}; owned */
     json_t *state;
 };
 

@@ -540,9 +540,8 @@ static void expect_restart_to_be_reported(
             port, method, node_port(target)));
     int64_t keys = node_integer(target, "DBSIZE");
     wait_until(30000, node_integer(target, "DBSIZE") > keys + 100);
-    int64_t uptime = node_info_number(target, "uptime_in_seconds");
     kill(reshard, signal);
-    wait_until(10000, node_info_number(target, "uptime_in_seconds") > uptime + 2);
+    wait_until(30000, signal == SIGSTOP || slotctl_has_ended(reshard));
     node_kill(cluster->nodes[node]);
     node_restart(cluster->nodes[node]);
     wait_until(20000, strstr(node_text(cluster->nodes[node], "CLUSTER INFO"), "state:ok") != NULL);

@@ -465,7 +465,9 @@ Test(console_membership, a_move_to_an_older_server_is_finished_after_its_upgrade
         node_restart(old[i]);
     }
     cluster_wait_ok(cluster, 30000);
-    cr_assert_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has restarted") && slotctl_printed("has been finished"), "%s",
+        slotctl_output);
     node_expect(old[0], "[1, 2]", "MGET {b}old {b}new");
 }
 
