@@ -11,6 +11,7 @@
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/members.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/shard_letters.h"
 #include "console/operation/started.h"
 #include <stdarg.h>
@@ -247,6 +248,8 @@ struct model *cli_model_for_moves(struct cli *cli)
 {
     enum { CLAIM_MS = 5000 };
     struct model *model = cli_model_with_forgotten(cli);
+    if (model != NULL)
+        move_recount_run(model);
     if (model == NULL || cli_has_no_dangerous_claim(model))
         return model;
     client_run_until(cli->client, cli_has_no_dangerous_claim, model, CLAIM_MS);

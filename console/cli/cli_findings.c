@@ -13,6 +13,7 @@
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/move_recount.h"
 
 enum {
     GROWTH_MS = 1500,   /* longer than status waits for rates, so that it sees no more than check */
@@ -100,6 +101,7 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
     struct model *model = cli_model_with_forgotten(cli);
     if (model == NULL)
         return NULL;
+    move_recount_run(model);
     interrupted_forget_undone(model);
     model_poll_sample_load(model);
     if (monitor && !quiet)

@@ -2,6 +2,7 @@
  * well-defined state and reports it; a second Ctrl-C ends the program at once. So do SIGTERM and
  * SIGHUP. */
 #include "console/cli/cli_plan.h"
+#include "common/text.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_nodes.h"
@@ -12,6 +13,7 @@
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/step_move_others.h"
@@ -223,13 +225,27 @@ static void cli_plan_unwatch_signals(struct event *signals[PLAN_SIGNALS])
         event_free(signals[i]);
 }
 
-/* A later run of slotctl compares a shard's keys only if it has seen the shard with its slots. */
-static void cli_plan_remember_slots(struct cli *cli, const struct plan *plan)
+/* Compares the keys of moves that haven't done so themselves, and returns the exit code. It also
+ * saves the new owners: a later run compares a shard's keys only if it has seen it with its slots. */
+static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int code)
 {
+    struct model *model = cli->model;
     struct error ignored;
-    if ((plan_find_step(plan, PLAN_MOVE) != NULL || plan_find_step(plan, PLAN_CLAIM) != NULL) &&
-        model_poll_refresh(cli->model, &ignored))
-        cli_remember_losses(cli);
+    char known[sizeof model->move_loss];
+    if ((plan_find_step(plan, PLAN_MOVE) == NULL && plan_find_step(plan, PLAN_CLAIM) == NULL) ||
+        !model_poll_refresh(model, &ignored))
+        return code;
+    memcpy(known, model->move_loss, sizeof known);
+    cli_remember_losses(cli);
+    if (move_recount_run(model) > 0)
+        cli_announce(cli, "some of the moved keys can't be counted yet; slotctl check tries again");
+    if (model->move_loss[0] == '\0' || strcmp(model->move_loss, known) == 0 ||
+        strstr(cli->error, model->move_loss) != NULL)
+        return code;
+    char failure[sizeof cli->error] = "";
+    if (code != CLI_DONE)
+        text_print(failure, sizeof failure, "\n%s", cli->error);
+    return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check%s", model->move_loss, failure);
 }
 
 static int cli_plan_operate(struct cli *cli, const struct plan *plan)
@@ -255,8 +271,7 @@ static int cli_plan_operate(struct cli *cli, const struct plan *plan)
     int code = cli_plan_report(&run);
     cli_set(cli, "events", run.events);
     operation_free(run.operation);
-    cli_plan_remember_slots(cli, plan);
-    return code;
+    return cli_plan_check_keys(cli, plan, code);
 }
 
 /* If a command runs several plans, the document has the last one, and those before it in a list. */

@@ -13,6 +13,7 @@
 #include "console/model/format.h"
 #include "console/model/open_slots.h"
 #include "console/operation/interrupted.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
 
@@ -186,9 +187,7 @@ static bool resume_are_idle(void *context)
     const struct resume_nodes *nodes = context;
     for (size_t i = 0; i < nodes->model->node_count; i++) {
         const struct model_node *node = nodes->model->nodes[i];
-        if (finding_has_figures(node) && json_object_get(nodes->ids, node->id.text) != NULL &&
-            (node->figures.exporting_slots > 0 || node->figures.export_memory > 0 ||
-                node->active_tasks > 0))
+        if (json_object_get(nodes->ids, node->id.text) != NULL && model_node_is_migrating(node))
             return false;
     }
     return true;
@@ -317,6 +316,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         cli_print(cli, "%s\n", warning.text);
         cli->may_have_lost_keys = !cli->options.dry_run;
     }
+    cli->may_have_lost_keys |= cli->model->move_loss[0] != '\0' && !cli->options.dry_run &&
+                               json_string_length(json_object_get(entry->about, "slots")) > 0;
     file = cli->file; /* NULL if the command has replaced it */
     cli->file = outer;
     operation_file_close(
@@ -394,6 +395,9 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
         struct model *model = cli_model(cli);
         if (model == NULL)
             return CLI_NO_CONNECTION;
+        move_recount_run(model);
+        if (model->move_loss[0] != '\0')
+            cli_announce(cli, "warning: %s; see slotctl check", model->move_loss);
         interrupted_forget_undone(model);
         interrupted_read(model, &entries);
     }

@@ -5,6 +5,7 @@
 #include "console/model/key_count.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/move_recount.h"
 #include <stdio.h>
 
 enum {
@@ -113,6 +114,7 @@ static int watch_run(struct cli *cli, const struct cli_arguments *arguments)
     watch_on_change(&watching);
     model_poll_watch(model, watch_on_change, &watching);
     model_poll_sample_load(model);
+    struct move_recount *recount = move_recount_start(model);
     do {
         watch_count_keys(&watching);
         left = cli->options.timeout_ms > 0 ? end - client_now() : WATCH_COUNT_MS;
@@ -120,6 +122,7 @@ static int watch_run(struct cli *cli, const struct cli_arguments *arguments)
                              left < WATCH_COUNT_MS ? left : WATCH_COUNT_MS));
     model_poll_watch(model, NULL, NULL);
     model_key_count_cancel(watching.count);
+    move_recount_stop(recount);
     return CLI_DONE;
 }
 

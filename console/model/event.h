@@ -33,7 +33,7 @@ struct model_event {
     enum model_event_kind kind;
     enum model_severity severity;
     const char *finding; /* the name of its row in the table of findings; NULL: not a finding */
-    struct node_id node; /* of a loss: the primary that lacks the keys */
+    struct node_id node; /* of a loss: the primary that lacks the keys; empty for a slot move */
     char text[MODEL_EVENT_TEXT];
 };
 

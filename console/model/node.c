@@ -186,6 +186,13 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node)
            strverscmp(node->figures.version, "redis 7.2.2") < 0;
 }
 
+bool model_node_is_migrating(const struct model_node *node)
+{
+    return node->contact == MODEL_ANSWERED &&
+           (node->figures.exporting_slots > 0 || node->figures.export_memory > 0 ||
+               node->active_tasks > 0);
+}
+
 bool model_node_may_hide_keys(const struct model_node *node)
 {
     return strncmp(node->figures.version, "redis ", 6) == 0 &&

@@ -397,6 +397,8 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 /* Whether it is Redis after 8.0. In 8.6, the keys of slots that a node neither owns nor imports are
  * counted by INFO and DBSIZE, but no command lists them, and a restart deletes them. */
 bool model_node_may_hide_keys(const struct model_node *node);
+/* Whether it answers, and reports a running atomic slot migration. */
+bool model_node_is_migrating(const struct model_node *node);
 /* Whether its last RDB save, AOF write or AOF rewrite has failed. */
 bool model_node_has_disk_error(const struct model_node *node);
 /* Whether it is Valkey, which deletes the keys of slots that it neither owns nor imports: 8.1 in a

@@ -214,7 +214,10 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
 {
     for (size_t i = 0; i < model->node_count; i++)
         model->nodes[i]->has_lost_keys = losses->count == MODEL_LOSSES_MAX;
+    model->move_loss[0] = '\0';
     for (unsigned i = 0; i < losses->count; i++) {
+        if (!node_id_is_set(&losses->events[i].node))
+            memcpy(model->move_loss, losses->events[i].text, sizeof model->move_loss);
         int node = model_find_id(model, &losses->events[i].node);
         if (node == MODEL_NOBODY || !node_id_is_set(&losses->events[i].node))
             continue;
@@ -327,7 +330,8 @@ static json_t *last_seen_entry(json_t *all, const struct model_node *node)
     return json_object_set_new(all, node->id.text, entry) == 0 ? entry : NULL;
 }
 
-bool last_seen_update(struct model *model, bool reports)
+/* `found` is a further loss to save, or NULL. */
+static bool last_seen_merge(struct model *model, bool reports, const struct model_event *found)
 {
     struct last_seen_losses losses;
     struct model_event loss;
@@ -343,6 +347,8 @@ bool last_seen_update(struct model *model, bool reports)
     if (model->log.dismissed > client_wall_clock())
         model->log.dismissed = 0;
     last_seen_gather_losses(all, model, &losses);
+    if (found != NULL)
+        last_seen_add_loss(&losses, found);
     for (int i = 0; i < (int)model->node_count; i++) {
         enum lost_keys_result result =
             lost_keys_compare(model, i, losses.events, losses.count, &loss);
@@ -369,5 +375,18 @@ bool last_seen_update(struct model *model, bool reports)
         last_seen_report(&model->log, &losses);
         model->lost_target = interrupted_find_lost_target(model);
     }
-    return is_saved;
+    return is_saved && (found == NULL || last_seen_has_loss(losses.events, losses.count, found));
+}
+
+bool last_seen_update(struct model *model, bool reports)
+{
+    return last_seen_merge(model, reports, NULL);
+}
+
+bool last_seen_save_move_loss(struct model *model, bool is_certain, const char *text)
+{
+    struct model_event loss =
+        lost_keys_event(&(struct node_id){ "" }, client_wall_clock(), is_certain);
+    text_print(loss.text, sizeof loss.text, "%s", text);
+    return last_seen_merge(model, true, &loss);
 }

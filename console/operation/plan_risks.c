@@ -339,13 +339,17 @@ static bool plan_risks_has_strays(
     return slot_set_overlaps(slots, &node->leftovers);
 }
 
-/* Nothing records how many keys an interrupted operation had moved. */
 static void plan_risks_note_losses(struct plan *plan, const struct model *model)
 {
     struct error warning;
     int restarted = interrupted_find_restarted(model);
     bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
-    plan->may_have_lost_keys |= restarted != MODEL_NOBODY || lacks_arrivals;
+    plan->may_have_lost_keys |=
+        restarted != MODEL_NOBODY || lacks_arrivals || model->move_loss[0] != '\0';
+    if (model->move_loss[0] != '\0')
+        plan_note(plan,
+            "warning: from an earlier move, %s. See slotctl check; --dismiss removes this warning",
+            model->move_loss);
     if (restarted != MODEL_NOBODY)
         plan_note(plan,
             "warning: %s has restarted during an unfinished move (see slotctl resume) and had no "

@@ -55,6 +55,7 @@ static void step_move_finish(struct operation *operation)
 {
     step_move_log_conflicts(operation);
     step_move_replicas_finish(operation);
+    step_count_free(&operation->move->count);
     if (!step_move_is_ending(operation))
         members_mark_importing(&operation->plan.nodes[operation->move->target].id, false);
     step_end(operation,
@@ -138,7 +139,7 @@ void step_move_begin(struct operation *operation)
         return;
     step_move_repeat_name(operation);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
-    if (!is_over && step_move_must_wait(operation))
+    if (!is_over && (step_count_must_wait(operation) || step_move_must_wait(operation)))
         return;
     if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
         if (move->crossing.needs_full_check)

@@ -3,6 +3,7 @@
 #ifndef CONSOLE_OPERATION_STEP_MOVE_H
 #define CONSOLE_OPERATION_STEP_MOVE_H
 
+#include "console/operation/move_record.h"
 #include "console/operation/plan_method.h"
 #include "console/operation/step.h"
 
@@ -166,27 +167,20 @@ struct move_room {
 
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
-    uint32_t *sent;         /* owned; by slot. NULL: none yet */
+    struct move_record record;
+    struct move_record_file *file;   /* owned; NULL: there is none */
+    struct move_shortfall shortfall; /* without the statistics */
+    struct move_stats now[MOVE_ENDS];
+    bool any_sent;
     bool all_databases;     /* they were counted with SLOT-STATS */
+    bool needs_verdict;     /* the last atomic batch lacks keys */
     bool begun, done;       /* the count at the end */
-    bool is_given_up;       /* the target doesn't answer, so no more slots are counted */
-    bool any_sent;          /* that count has found a slot whose keys were sent */
+    bool is_given_up;       /* a slot couldn't be counted, so no more are */
     unsigned next;          /* slot */
     unsigned waiting;       /* for answers */
-    int64_t missing;        /* keys */
     bool are_lost;          /* their absence is unexplained, or the target evicted unexpectedly */
-    bool is_disowned;       /* the target no longer owns a slot that lacks keys */
-    struct slot_set fewer;  /* slots that lack keys */
-    int64_t vanished;       /* keys that can have expired or gone one by one, at both nodes */
-    int64_t emptied;        /* slots in which a command can have deleted any number of keys */
-    int64_t evicted[2];     /* keys, by target and source during the move */
-    int64_t evicted_before; /* evicted_keys of the target when the move began */
-    bool evictions_pending; /* that is known, and the evictions since then aren't reported yet */
+    bool evictions_pending; /* those of the target can be counted, and aren't reported yet */
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
-    int64_t commands[2];          /* total_commands_processed of target and source */
-    bool is_unknown[2];           /* for target and source: statistics are missing, or were reset */
-    char run_id[NODE_ID_LEN + 1]; /* of the target; empty: not known yet */
-    bool has_restarted;           /* that has changed */
 };
 
 /* Where a batch has failed, if it has. After the last two, the step continues with MIGRATE. */
@@ -424,6 +418,11 @@ void step_count_sent(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
 void step_count_set(struct move_count *count, unsigned slot, int64_t keys);
+/* The target has taken the slot in an atomic migration, and has this many keys in it. */
+void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys);
+/* Whether the next slots have to wait until missing keys are explained. If so, step_move_begin is
+ * called later. */
+bool step_count_must_wait(struct operation *operation);
 /* Compares both, when all slots have moved. False: it isn't done yet, and calls step_move_begin
  * later. If keys are lost, the step fails. */
 bool step_count_is_done(struct operation *operation);
@@ -434,6 +433,7 @@ bool step_count_ask_evictions(struct operation *part, void (*next)(struct operat
 /* Sets whole->restarted if keys move from or to the node, and it has another run ID than in the
  * plan. */
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id);
+/* Leaves keys that weren't compared to move_recount.h. May be called twice. */
 void step_count_free(struct move_count *count);
 
 /* --- step_move_batch.c --- */

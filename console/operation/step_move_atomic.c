@@ -125,6 +125,12 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
     step_move_replicas_note(operation); /* the target doesn't wait for every replica */
 }
 
+static void step_atomic_note_arrived(struct operation *operation, unsigned slot, int64_t keys)
+{
+    step_count_arrived(&operation->move->count, slot, keys);
+    step_atomic_note_moved(operation, slot, keys);
+}
+
 /* Asks the node for the keys in those slots of the batch that it owns. */
 static void step_atomic_ask_keys(struct operation *operation, int node, step_on_reply *on_reply)
 {
@@ -226,7 +232,7 @@ static void step_atomic_on_owned(
 {
     struct step_move *move = operation->move;
     if (error == NULL)
-        step_atomic_read_keys(operation, reply, step_atomic_note_moved);
+        step_atomic_read_keys(operation, reply, step_atomic_note_arrived);
     if (reply == NULL && step_atomic_is_redis(operation) && !move->atomic.succeeded &&
         move->atomic.failure == ATOMIC_AT_TARGET)
         step_atomic_ask_keys(operation, move->source, step_atomic_on_source_slots);

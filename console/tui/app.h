@@ -62,6 +62,7 @@ struct tui {
     struct slot_set marked_slots; /* see marked_slots.h */
     unsigned database;            /* whose keys the Keys view shows and changes */
     struct key_counter *key_counter;
+    struct move_recount *recount; /* NULL in a replay */
     struct tasks *tasks;
     struct event_file *event_file; /* NULL: there is only a recording */
     uint64_t letters_kept; /* model->log.total when the letters of shards were last remembered */

@@ -7,6 +7,7 @@
 #include "console/model/recording.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/members.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/shard_letters.h"
 #include "console/tui/action.h"
 #include "console/tui/app.h"
@@ -212,6 +213,7 @@ static void tui_open(struct tui *tui, struct recording *recording)
     tui->key_counter = key_counter_new(tui);
     tui->tasks = tasks_new(tui);
     tui->event_file = tui->live != NULL ? event_file_new(tui->live) : NULL;
+    tui->recount = tui->live != NULL ? move_recount_start(tui->live) : NULL;
     tui->prompt = prompt_new();
     tui->programs = programs_new(tui);
     tui->redis_commands = redis_commands_new(tui);
@@ -240,6 +242,7 @@ static void tui_close(struct tui *tui)
     redis_commands_free(tui->redis_commands);
     watched_node_free(tui->watched_node);
     tasks_free(tui->tasks);
+    move_recount_stop(tui->recount);
     members_search_end(tui->search);
     tui_remember(tui);
     event_file_free(tui->event_file);

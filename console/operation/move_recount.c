@@ -1,0 +1,355 @@
+/* One record at a time goes through these steps, and leaves them as soon as no key is missing, or
+ * clients may have deleted the missing ones:
+ *
+ *   1. Poll the nodes, and count the keys of its slots at their current owners.
+ *   2. Read the statistics of source and target, and of any other owner of slots that lack keys.
+ *   3. Count all slots on all primaries, because a failover can leave keys behind.
+ *   4. Poll again. The counts prove a loss only if the slots haven't moved since step 1. */
+#include "console/operation/move_recount.h"
+#include "common/memory.h"
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/key_count.h"
+#include "console/model/open_slots.h"
+#include "console/model/poll.h"
+#include "console/model/recovery.h"
+#include "console/operation/interrupted.h"
+#include "console/operation/last_seen.h"
+#include "console/operation/move_record.h"
+#include <event2/event.h>
+#include <stdlib.h>
+
+enum {
+    POLL_MS = 5,
+    REPEAT_MS = 5000,
+    BACKOFF_MS = 60000, /* after counting in vain */
+    LIMIT_MS = 60000,
+};
+
+struct move_recount {
+    struct model *model;
+    struct event *timer; /* calls `next` when the model has completed `rounds` */
+    void (*next)(struct move_recount *recount);
+    uint64_t rounds;
+    char cursor[MOVE_RECORD_NAME_SIZE];
+    unsigned postponed; /* records */
+    bool has_counted;   /* in this pass over the records */
+    bool is_done;       /* with the first pass */
+
+    struct move_record_file *file; /* owned; NULL: between two passes */
+    struct move_record record;
+    struct move_shortfall shortfall;
+    struct model_slot slots[SLOT_COUNT]; /* of the model in step 1 */
+    struct model_key_count *count;       /* NULL: none is running */
+    struct client_node *connection;      /* owned; to the node that is asked in step 2 */
+    int asked;                           /* the ends, and then the nodes of the model */
+};
+
+static void move_recount_open_next(struct move_recount *recount);
+
+static void move_recount_later(
+    struct move_recount *recount, int ms, void (*next)(struct move_recount *))
+{
+    recount->next = next;
+    event_add(recount->timer, &(struct timeval){ ms / 1000, ms % 1000 * 1000 });
+}
+
+static void move_recount_on_timer(evutil_socket_t fd, short what, void *context)
+{
+    struct move_recount *recount = context;
+    if (recount->model->rounds < recount->rounds)
+        move_recount_later(recount, POLL_MS, recount->next);
+    else
+        recount->next(recount);
+}
+
+static void move_recount_poll(struct move_recount *recount, void (*next)(struct move_recount *))
+{
+    recount->rounds = model_poll_request_round(recount->model);
+    move_recount_later(recount, POLL_MS, next);
+}
+
+static void move_recount_end_record(struct move_recount *recount, bool is_settled)
+{
+    move_record_close(recount->file, is_settled);
+    recount->file = NULL;
+    recount->postponed += !is_settled;
+    move_recount_later(recount, 0, move_recount_open_next);
+}
+
+/* --- what the model says --- */
+
+static int move_recount_find(const struct move_recount *recount, enum move_end end)
+{
+    return model_find_id(recount->model, &recount->record.ids[end]);
+}
+
+/* An atomic migration continues without slotctl, and can lose keys until it ends. */
+static bool move_recount_is_possible(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    for (int end = 0; end < MOVE_ENDS; end++) {
+        int node = move_recount_find(recount, end);
+        if (node != MODEL_NOBODY && model_node_is_migrating(model->nodes[node]))
+            return false;
+    }
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (recount->record.sent[s] > 0 && (!model->slots[s].served || model->slots[s].denied ||
+                                               model->slots[s].second_owner != MODEL_NOBODY ||
+                                               open_slots_lost_target(model, s) != MODEL_NOBODY))
+            return false;
+    return true;
+}
+
+/* What the source still has of an open slot was never sent. */
+static int64_t move_recount_owned_keys(const struct move_recount *recount, unsigned slot)
+{
+    const struct model *model = recount->model;
+    bool are_unsent = recount->record.uses_migrate && open_slots_has(model, slot) &&
+                      model->slots[slot].owner == move_recount_find(recount, MOVE_SOURCE);
+    return are_unsent ? 0 : model->slot_keys[slot];
+}
+
+static bool move_recount_owns_shortfall(const struct move_recount *recount, int node)
+{
+    return node != MODEL_NOBODY &&
+           slot_set_overlaps(&recount->model->nodes[node]->slots, &recount->shortfall.slots);
+}
+
+/* Whether the missing keys may be in a place that wasn't counted. */
+static bool move_recount_is_incomplete(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica ? recovery_is_last_copy(model, i)
+                          : !model_node_is_lost(node) && node->hidden_keys > 0)
+            return true;
+    }
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(&recount->shortfall.slots, s) &&
+            (model->slots[s].owner != recount->slots[s].owner ||
+                model->slots[s].source != recount->slots[s].source))
+            return true;
+    return interrupted_find_lost_target(model).operation != 0;
+}
+
+static enum move_verdict move_recount_judge(const struct move_recount *recount, struct error *text)
+{
+    struct move_shortfall shortfall = recount->shortfall;
+    int target = move_recount_find(recount, MOVE_TARGET);
+    shortfall.has_restarted &= target != MODEL_NOBODY && !recount->model->nodes[target]->replica;
+    return move_record_judge(&recount->record, &shortfall, text);
+}
+
+/* --- the steps, last first --- */
+
+/* Compares the slots that lacked keys again, with the keys on all primaries. */
+static struct move_shortfall move_recount_compare_all(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    struct move_shortfall shortfall = { 0 };
+    int64_t *strays = memory_alloc_zeroed(SLOT_COUNT, sizeof *strays);
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        for (size_t k = 0; !node->replica && k < node->stray_count; k++)
+            if (!slot_set_has(&node->slots, node->strays[k].slot))
+                strays[node->strays[k].slot] += node->strays[k].keys;
+    }
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(&recount->shortfall.slots, s))
+            move_record_compare(
+                &recount->record, s, move_recount_owned_keys(recount, s) + strays[s], &shortfall);
+    free(strays);
+    return shortfall;
+}
+
+static void move_recount_conclude(struct move_recount *recount)
+{
+    struct error text;
+    if (!move_recount_is_possible(recount) || move_recount_is_incomplete(recount)) {
+        move_recount_end_record(recount, false);
+        return;
+    }
+    struct move_shortfall second = move_recount_compare_all(recount);
+    if (second.keys < recount->shortfall.keys) { /* the statistics don't cover later deletions */
+        recount->shortfall.keys = second.keys;
+        recount->shortfall.slots = second.slots;
+    }
+    enum move_verdict verdict = move_recount_judge(recount, &text);
+    move_recount_end_record(
+        recount, verdict >= MOVE_MAYBE_LOST &&
+                     last_seen_save_move_loss(recount->model, verdict == MOVE_LOST, text.text));
+}
+
+static void move_recount_on_all_keys(void *context, unsigned failed)
+{
+    struct move_recount *recount = context;
+    recount->count = NULL;
+    if (failed > 0)
+        move_recount_end_record(recount, false);
+    else
+        move_recount_poll(recount, move_recount_conclude);
+}
+
+static void move_recount_count_all(struct move_recount *recount)
+{
+    struct model *model = recount->model;
+    int *primaries = memory_alloc(model->node_count * sizeof *primaries);
+    size_t count = 0;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]))
+            primaries[count++] = i;
+    recount->count =
+        model_key_count_start_at(model, primaries, count, move_recount_on_all_keys, recount);
+    free(primaries);
+}
+
+static void move_recount_ask_stats(struct move_recount *recount);
+
+/* There are no earlier counters of a third node, so everything since its start counts. */
+static void move_recount_on_stats(void *context, struct client_answer *answer)
+{
+    struct move_recount *recount = context;
+    struct bytes info;
+    if (answer->error != NULL || !reply_text(answer->reply, &info)) {
+        move_recount_end_record(recount, false);
+        return;
+    }
+    struct move_stats now = move_record_parse_stats(info, recount->asked == MOVE_SOURCE);
+    if (recount->asked < MOVE_ENDS) {
+        move_record_add_stats(&recount->record, recount->asked, &now, &recount->shortfall);
+    } else {
+        recount->shortfall.removed += now.removed + now.evicted;
+        recount->shortfall.emptied += now.emptied;
+    }
+    recount->asked++;
+    move_recount_ask_stats(recount);
+}
+
+static void move_recount_ask_stats(struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    int target = move_recount_find(recount, MOVE_TARGET);
+    int source = move_recount_find(recount, MOVE_SOURCE);
+    for (; recount->asked < MOVE_ENDS + (int)model->node_count; recount->asked++) {
+        bool is_end = recount->asked < MOVE_ENDS;
+        int node = is_end ? move_recount_find(recount, recount->asked) : recount->asked - MOVE_ENDS;
+        if (!is_end &&
+            (node == target || node == source || !move_recount_owns_shortfall(recount, node)))
+            continue;
+        if (node == MODEL_NOBODY || model_node_is_lost(model->nodes[node])) {
+            recount->shortfall.is_unknown = true;
+            continue;
+        }
+        client_node_free(recount->connection);
+        recount->connection =
+            client_node_new(model_poll_client(model), &model->nodes[node]->address);
+        client_node_send(recount->connection, move_record_stats_command, MOVE_STATS_ARGC, 0,
+            move_recount_on_stats, recount);
+        return;
+    }
+    if (move_recount_judge(recount, NULL) == MOVE_EXPLAINED)
+        move_recount_end_record(recount, true);
+    else
+        move_recount_count_all(recount);
+}
+
+static void move_recount_on_keys(void *context, unsigned failed)
+{
+    struct move_recount *recount = context;
+    const struct model *model = recount->model;
+    recount->count = NULL;
+    recount->shortfall = (struct move_shortfall){ 0 };
+    recount->asked = 0;
+    for (unsigned s = 0; failed == 0 && s < SLOT_COUNT; s++) {
+        if (recount->record.sent[s] == 0)
+            continue;
+        int64_t arrived = open_slots_has(model, s) ? model->open_keys[s] : 0;
+        move_record_compare(&recount->record, s, move_recount_owned_keys(recount, s) + arrived,
+            &recount->shortfall);
+    }
+    if (recount->shortfall.keys > 0)
+        move_recount_ask_stats(recount);
+    else
+        move_recount_end_record(recount, failed == 0);
+}
+
+static void move_recount_count(struct move_recount *recount)
+{
+    struct slot_set slots = { { 0 } };
+    if (!move_recount_is_possible(recount)) {
+        move_recount_end_record(recount, false);
+        return;
+    }
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (recount->record.sent[s] > 0)
+            slot_set_add(&slots, s);
+    memcpy(recount->slots, recount->model->slots, sizeof recount->slots);
+    recount->has_counted = true;
+    recount->count =
+        model_key_count_start(recount->model, &slots, false, move_recount_on_keys, recount);
+}
+
+static void move_recount_begin_pass(struct move_recount *recount)
+{
+    recount->cursor[0] = '\0';
+    recount->postponed = 0;
+    recount->has_counted = false;
+    move_recount_open_next(recount);
+}
+
+static void move_recount_open_next(struct move_recount *recount)
+{
+    client_node_free(recount->connection);
+    recount->connection = NULL;
+    recount->file = move_record_open_next(recount->model, recount->cursor, &recount->record);
+    recount->is_done |= recount->file == NULL;
+    if (recount->file == NULL)
+        move_recount_later(recount,
+            recount->has_counted && recount->postponed > 0 ? BACKOFF_MS : REPEAT_MS,
+            move_recount_begin_pass);
+    else if (move_recount_is_possible(recount))
+        move_recount_poll(recount, move_recount_count);
+    else
+        move_recount_end_record(recount, false);
+}
+
+/* --- starting and stopping --- */
+
+struct move_recount *move_recount_start(struct model *model)
+{
+    struct move_recount *recount = memory_alloc_zeroed(1, sizeof *recount);
+    recount->model = model;
+    recount->rounds = 1;
+    recount->timer =
+        evtimer_new(client_base(model_poll_client(model)), move_recount_on_timer, recount);
+    move_recount_later(recount, 0, move_recount_begin_pass);
+    return recount;
+}
+
+void move_recount_stop(struct move_recount *recount)
+{
+    if (recount == NULL)
+        return;
+    model_key_count_cancel(recount->count);
+    client_node_free(recount->connection);
+    move_record_close(recount->file, false);
+    event_free(recount->timer);
+    free(recount);
+}
+
+static bool move_recount_is_done(void *context)
+{
+    return ((const struct move_recount *)context)->is_done;
+}
+
+unsigned move_recount_run(struct model *model)
+{
+    struct move_recount *recount = move_recount_start(model);
+    client_run_until(model_poll_client(model), move_recount_is_done, recount, LIMIT_MS);
+    unsigned postponed = recount->postponed + (recount->file != NULL);
+    move_recount_stop(recount);
+    return postponed;
+}

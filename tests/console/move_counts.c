@@ -1,0 +1,159 @@
+/* A move that ends early still compares the keys that it has sent with those that have arrived. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <signal.h>
+#include <sys/wait.h>
+
+TestSuite(move_counts, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
+
+static struct node *source, *target;
+static int port;
+static pid_t pid;
+
+static struct cluster *start_cluster(const char *server)
+{
+    setenv("SERVER", server, 1);
+    struct cluster *cluster = cluster_start(2, 0, "enable-debug-command yes\n");
+    source = cluster->nodes[0];
+    target = cluster->nodes[1];
+    port = node_port(source);
+    cluster_fill(cluster, "{06S}", 30); /* slot 0 */
+    return cluster;
+}
+
+static void start_move(const char *options)
+{
+    pid = slotctl_start(
+        scratch_path("move.out"), scratch_printf("-p %d %s --yes reshard --to %d --range 0-99",
+                                      port, options, node_port(target)));
+}
+
+static void finish_move(void)
+{
+    int status;
+    kill(pid, SIGCONT);
+    waitpid(pid, &status, 0);
+    slotctl_output = file_read(scratch_path("move.out"), NULL);
+    cr_assert_neq(status, 0, "%s", slotctl_output);
+}
+
+/* Suspends slotctl when slot 0 has moved, and slot 50 is open. */
+static void suspend_move(void)
+{
+    struct cluster *cluster = start_cluster("redis-server");
+    node_expect(target, "OK", "SAVE");
+    start_move(slotctl_add_ballast(cluster, 50));
+    wait_until(
+        30000, cluster_owner_of_slot(cluster, 0) == target && node_integer(target, "DBSIZE") > 300);
+    kill(pid, SIGSTOP);
+}
+
+/* No statistic shows this. */
+static void lose_moved_keys(void)
+{
+    node_expect(target, "OK", "DEBUG RELOAD NOSAVE");
+}
+
+static void expect_loss_until_dismissed(const char *text)
+{
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed(text) &&
+                  slotctl_printed("has been finished"),
+        "%s", slotctl_output);
+    cr_expect(slotctl_finds(scratch_printf("-p %d", port), "keys-lost", "problem", text), "%s",
+        slotctl_output);
+    slotctl("-p %d check --dismiss", port);
+    cr_expect_eq(slotctl("-p %d --yes reshard --to %d --range 100", port, node_port(target)), 0,
+        "%s", slotctl_output);
+}
+
+static const char both_lost[] = "keys of slots 0,50 are lost";
+
+Test(move_counts, a_cancelled_move_reports_a_loss, LONG_TEST)
+{
+    suspend_move();
+    lose_moved_keys();
+    kill(pid, SIGINT);
+    finish_move();
+    cr_expect(
+        slotctl_printed("cancelled after") && slotctl_printed(both_lost), "%s", slotctl_output);
+}
+
+Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
+{
+    suspend_move();
+    lose_moved_keys();
+    node_expect(source, "OK", "ACL SETUSER default -migrate");
+    finish_move();
+    cr_expect(
+        slotctl_printed("MIGRATE failed") && slotctl_printed(both_lost), "%s", slotctl_output);
+}
+
+Test(move_counts, resume_reports_the_loss_of_a_killed_move)
+{
+    suspend_move();
+    kill(pid, SIGKILL);
+    finish_move();
+    lose_moved_keys();
+    expect_loss_until_dismissed(both_lost);
+}
+
+Test(move_counts, watch_reports_the_loss_of_a_killed_move, LONG_TEST)
+{
+    suspend_move();
+    lose_moved_keys();
+    const char *log = scratch_path("watch.out");
+    pid_t watch = slotctl_start(log, scratch_printf("-p %d watch", port));
+    kill(pid, SIGKILL);
+    finish_move();
+    wait_until(30000, file_exists(log) && strstr(file_read(log, NULL), both_lost) != NULL);
+    kill(watch, SIGKILL);
+    waitpid(watch, NULL, 0);
+}
+
+Test(move_counts, deleted_and_misplaced_keys_are_no_loss, LONG_TEST)
+{
+    suspend_move();
+    kill(pid, SIGCONT);
+    wait_until(30000, node_integer(source, "DBSIZE") < SLOTCTL_BALLAST * 2 / 5);
+    kill(pid, SIGKILL);
+    finish_move();
+    node_expect(target, "2", "DEL {06S}1 {06S}2");
+    node_expect(source, "OK", "CLUSTER SETSLOT 50 STABLE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 50 STABLE");
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 0 && !slotctl_printed("lost"), "%s",
+        slotctl_output);
+}
+
+/* With min-replicas-to-write, Redis drops the keys that it imports, and reports success. */
+static void start_lossy_migration(void)
+{
+    struct cluster *cluster = start_cluster(node_find_peer("redis-8.6"));
+    slotctl_add_ballast(cluster, 90);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    start_move("--move-method atomic");
+    wait_until(30000, node_info_number(source, "rdb_bgsave_in_progress") == 1);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    node_expect(target, "OK", "CONFIG SET min-replicas-to-write 1");
+}
+
+Test(move_counts, an_atomic_move_stops_after_a_batch_that_lost_keys, LONG_TEST)
+{
+    start_lossy_migration();
+    finish_move();
+    cr_expect(slotctl_printed("keys of slot 0 are lost") && slotctl_printed("64 of 100 slots"),
+        "%s", slotctl_output);
+    cr_expect_eq(node_integer(source, "CLUSTER COUNTKEYSINSLOT 90"), SLOTCTL_BALLAST);
+}
+
+Test(move_counts, a_migration_that_outlives_slotctl_is_compared, LONG_TEST)
+{
+    start_lossy_migration();
+    kill(pid, SIGKILL);
+    finish_move();
+    slotctl("-p %d resume", port); /* the source still has all keys */
+    wait_until(30000, strcmp(node_text(target, "EXISTS {06S}"), "0") == 0);
+    node_expect(target, "OK", "CONFIG SET min-replicas-to-write 0");
+    expect_loss_until_dismissed("keys of slot 0 are lost");
+}
