@@ -59,10 +59,10 @@ void cli_functions_free(struct cli_functions *functions)
     *functions = (struct cli_functions){ 0 };
 }
 
-/* Finds a primary with other code under the name of this library, if another primary has none.
- * Loading it there would make the result of a function depend on the slot. NULL: there is none. */
+/* Finds a primary with other code under the name of this library; NULL: there is none. Sets
+ * *is_everywhere to whether all primaries have some version. */
 static const struct cli_node *cli_functions_find_other_version(
-    struct cli *cli, struct cli_nodes *nodes, struct bytes code)
+    struct cli *cli, struct cli_nodes *nodes, struct bytes code, bool *is_everywhere)
 {
     struct bytes name = cli_functions_name(code);
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("LIBRARYNAME"), name,
@@ -81,7 +81,27 @@ static const struct cli_node *cli_functions_find_other_version(
                 found = &nodes->items[i];
         }
     }
-    return having < nodes->count ? found : NULL;
+    *is_everywhere = having == nodes->count;
+    return found;
+}
+
+bool cli_functions_check_versions(
+    struct cli *cli, const struct cli_functions *functions, struct error *error)
+{
+    struct cli_nodes nodes = { 0 };
+    bool ok = functions->count == 0 || cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE ||
+              error_set(error, "%s", cli->error);
+    for (size_t i = 0; ok && i < functions->count; i++) {
+        struct bytes code = buffer_bytes(&functions->codes[i]), name = cli_functions_name(code);
+        const struct cli_node *other =
+            cli_functions_find_other_version(cli, &nodes, code, &(bool){ false });
+        if (other != NULL)
+            ok = error_set(error,
+                "%s has a different version of the function library %.*s; --replace overwrites it",
+                other->name, BYTES_SHOWN(name, 80));
+    }
+    cli_nodes_free(&nodes);
+    return ok;
 }
 
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
@@ -95,12 +115,13 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
     for (size_t i = 0; i < count && keys->failure[0] == '\0'; i++) {
         const struct cli_node *failed = NULL;
-        bool there = false;
+        bool there = false, is_everywhere = false;
         argv[argc] = buffer_bytes(&functions->codes[i]);
         const struct cli_node *other =
-            !replace && refusal != NULL ? cli_functions_find_other_version(cli, &nodes, argv[argc])
-                                        : NULL;
-        if (other != NULL) {
+            !replace && refusal != NULL
+                ? cli_functions_find_other_version(cli, &nodes, argv[argc], &is_everywhere)
+                : NULL;
+        if (other != NULL && !is_everywhere) { /* a function's result would depend on the slot */
             cli_key_list_add(&refused, cli_functions_name(argv[argc]));
             error_set(refusal,
                 "function libraries refused: %s\n%s has a different version, and other primaries "

@@ -19,6 +19,9 @@ void cli_functions_free(struct cli_functions *functions); /* and zeroes it */
 struct bytes cli_functions_name(struct bytes code);
 /* The code in an element of the reply to FUNCTION LIST WITHCODE; empty if it has none. */
 struct bytes cli_functions_code(const struct redisReply *library);
+/* Fails if a primary has other code under the name of one of these libraries. */
+bool cli_functions_check_versions(
+    struct cli *cli, const struct cli_functions *functions, struct error *error);
 /* Loads these libraries on all primaries, and prints their number. Unless `replace` is set,
  * existing libraries are kept, and one that would differ between the primaries is refused. On
  * failure, returns false and sets keys->failure. Refused libraries are listed in `refusal`, which is

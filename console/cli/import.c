@@ -430,6 +430,10 @@ static int import_copy_all(void *context)
     import->follower = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0') /* with --follow, later changes arrive through its streams */
         import_read_functions(import);
+    struct error conflict; /* --follow reloads all libraries whenever one changes */
+    if (import->failure[0] == '\0' && import->follow && !import->replace &&
+        !cli_functions_check_versions(cli, &import->functions, &conflict))
+        import_keep_failure(import, conflict.text);
     if (import->failure[0] == '\0' && import_load_functions(import, import->replace, &total))
         import_copy_attempts(import, &total);
     else

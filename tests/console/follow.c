@@ -419,6 +419,11 @@ Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
     node_expect(source, "old", "FUNCTION LOAD %s", scratch_printf(library, "old", 1));
     start_import(source, "--replace");
     expect_end(1, "Function f already exists");
+
+    node_expect(source, "OK", "FUNCTION FLUSH");
+    node_expect(source, "new", "FUNCTION LOAD %s", scratch_printf(library, "new", 3));
+    start_import(source, "");
+    expect_end(1, "has a different version of the function library new");
 }
 
 /* Deletions don't keep an import from finishing, and each needs a round of at least 100 ms. */
