@@ -1,6 +1,6 @@
 /* Plans which slots move to one primary, and from which sources. Where only their number is given,
  * each source gives slots in proportion to how many it has. Open slots whose move to the target was
- * interrupted are always added. */
+ * interrupted are then added. */
 #include "common/memory.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -106,13 +106,13 @@ static int plan_reshard_source_of(const struct model *model, int to, unsigned s)
     return plan_primary_of(model, slot->source);
 }
 
-/* --replace must not overwrite keys in slots that the user hasn't named. */
+/* Slots outside the ranges may belong to a running move, and --replace must not affect them. */
 static void plan_reshard_choose_resumed(struct reshard *reshard)
 {
     const struct plan_reshard_request *request = reshard->request;
     struct error ignored;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        if (request->replace && !slot_set_has(request->ranges, s))
+        if (request->ranges != NULL && !slot_set_has(request->ranges, s))
             continue;
         int source = plan_reshard_source_of(reshard->model, reshard->to, s);
         if (open_slots_target(reshard->model, s) == reshard->to && source != MODEL_NOBODY &&

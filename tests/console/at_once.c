@@ -33,6 +33,10 @@ static const struct at_once crossing = { "a ring of moves",
     false };
 
 static const struct at_once others[] = {
+    { "two moves to one target",
+        { "slotctl reshard --to $B --range 0-399 --yes",
+            "wait_for_moves; slotctl reshard --to $B --range 16000-16009 --yes" },
+        false },
     { "two rebalances",
         { "slotctl rebalance --weight $B=1.1 --yes",
             "wait_for_moves; slotctl rebalance --weight $A=1.1 --yes" },
@@ -105,8 +109,10 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test, int
     cr_expect_eq(shell_run(LIMIT_MS, &slotctl_output, "%s wait; cat at_once.*", line), 0);
     const char *report = slotctl_output;
     if (test->may_refuse) {
+        cr_expect_null(strstr(report, "are lost"), "%s: %s", test->name, report);
         slotctl("-p %d fix --yes", cluster_first_port(cluster));
         report = scratch_printf("%s%s", report, slotctl_output);
+        cr_expect_not(slotctl_printed("no owner"), "%s: %s", test->name, report);
     } else {
         cr_expect_null(strstr(report, "exit 1"), "%s: %s", test->name, report);
     }
