@@ -292,6 +292,10 @@ static void step_end_succeeded(struct operation *operation)
     if (operation->slots_total > 0) {
         unsigned slots = operation->slots_done;
         char with[FORMAT_MAX + 10] = "";
+        if (operation->slots_skipped > 0)
+            step_log(operation,
+                "another program had already moved %u of the slots; their keys aren't counted here",
+                operation->slots_skipped);
         if (!operation->has_uncounted)
             snprintf(with, sizeof with, " with %s", format_keys(&keys, operation->keys_done));
         step_end(operation, OPERATION_SUCCEEDED, "%u slot%s%s moved in %s%s%s", slots,

@@ -67,6 +67,7 @@ struct operation {
     size_t step;
     int64_t step_started;
     unsigned slots_done, slots_total;
+    unsigned slots_skipped; /* of those done: another program had moved them since the plan */
     int64_t keys_done, keys_total, keys_overwritten;
     bool has_uncounted; /* more keys than keys_done may have moved */
     int slot;           /* of a part: the lowest that is moving; -1: none */

@@ -208,6 +208,8 @@ void step_move_slot_done(struct moving_slot *slot)
     struct operation *operation = slot->operation;
     slot_set_add(&operation->whole->moved, slot->number);
     step_count_slot(operation);
+    operation->whole->slots_skipped += slot->target_owns && !step_current(operation)->resumed &&
+                                       !step_current(operation)->left_behind;
     if (step_move_is_ending(operation))
         slot_set_add(&operation->move->finished, slot->number);
     step_move_end_slot(slot);

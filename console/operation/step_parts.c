@@ -104,7 +104,8 @@ static void step_parts_write_state(struct operation *operation)
     buffer_terminate(&half);
     text_print(operation->report.state, sizeof operation->report.state,
         "%u of %u slots were moved%s%s%s", operation->slots_done, operation->slots_total, open.data,
-        step_parts_describe_unreached(operation, open.len > 0 ? "" : "; no slot is open").text,
+        step_parts_describe_unreached(operation, open.len + half.len > 0 ? "" : "; no slot is open")
+            .text,
         half.data);
     buffer_free(&open);
     buffer_free(&half);
