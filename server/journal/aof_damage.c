@@ -76,7 +76,9 @@ const char *aof_damage_find(struct bytes tail)
                : memchr(tail.data, '\r', tail.len - 1) ? "a line ends with CR instead of CRLF"
                                                        : NULL;
     if (aof_damage_begins_command(at, end, &converted) && converted)
-        return "the line endings were converted from CRLF to LF, perhaps by an editor or by git";
+        return "the line endings were converted from CRLF to LF, perhaps by an editor or by git. "
+               "Use the original file, or convert a copy back if no key or value contains a line "
+               "feed";
     while ((at = memmem(at, (size_t)(end - at), "\n*", 2)) != NULL)
         if (aof_damage_begins_command(++at, end, &converted))
             return "a length is wrong";
