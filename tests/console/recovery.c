@@ -28,6 +28,7 @@ struct shard {
     enum copy copy;
     int64_t keys; /* the shard has at least this many, in a node's memory or on its disk */
     bool is_down;
+    const char *backup; /* a copy of the primary's RDB file; NULL: none was advised */
 };
 
 static struct cluster *cluster;
@@ -96,11 +97,16 @@ static void prepare(int first)
         wait_until(20000, node_in_sync(shard->replica, shard->primary));
         if (shard->copy == COPY_UNREADABLE)
             replace_replica_by_old_server(shard);
-        save_data(shard);
-        if (shard->saving == SAVES_RDB || shard->copy == COPY_OLD)
+        if (shard->copy == COPY_OLD)
             shard->keys = node_integer(shard->primary, "DBSIZE");
         if (shard->copy == COPY_OLD || shard->copy == COPY_NONE)
             cut_replica_off(shard);
+    }
+    cluster_fill(cluster, "saved:", MORE_KEYS); /* an RDB file is newer than an outdated replica */
+    for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+        save_data(shard);
+        if (shard->saving == SAVES_RDB)
+            shard->keys = node_integer(shard->primary, "DBSIZE");
     }
 }
 
@@ -154,7 +160,14 @@ static void follow(struct shard *shard, const json_t *finding)
     fprintf(stderr, "%s\n", advice);
     if (strncmp(advice, "wait", 4) == 0)
         return;
-    const char *backup = strstr(advice, "can later add missing keys"); /* none is needed here */
+    const char *backup = strstr(advice, "can later add missing keys");
+    const char *copy = strstr(advice, scratch_printf("files of %s", name));
+    if (backup != NULL && copy != NULL && copy < backup && shard->saving == SAVES_RDB) {
+        shard->backup = scratch_path(scratch_printf("%s.rdb", name));
+        cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "cp %s %s",
+                         node_path(shard->primary, "dump.rdb"), shard->backup),
+            0);
+    }
     const char *way = backup != NULL ? strstr(backup, ". Then ") + strlen(". Then ") : advice;
     if (strncmp(way, start, strlen(start)) == 0 ||
         (strstr(advice, if_aof) != NULL && shard->saving == SAVES_AOF))
@@ -221,6 +234,9 @@ static void recover(int first, int primaries)
     }
     for (int i = 0; i < SHARDS; i++) {
         wait_until(60000, has_settled(&shards[i]));
+        if (shards[i].backup != NULL && shards[i].copy == COPY_OLD)
+            wait_until(60000, slotctl("-p %d --yes restore %s --missing",
+                                  node_port(shards[i].replica), shards[i].backup) == 0);
         struct node *owner =
             node_has_role(shards[i].primary, "master") ? shards[i].primary : shards[i].replica;
         cr_expect_geq(node_integer(owner, "DBSIZE"), shards[i].keys, "combination %d", first + i);
