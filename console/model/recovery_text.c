@@ -504,10 +504,13 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s wrote its RDB file in the last %s, and wasn't restarted in that time, start it "
+            "if %s wrote its RDB file after %s (this host's time), and wasn't restarted after that "
+            "time, start it "
             "again: that file is newer than the data of %s. Otherwise, ",
             name.text,
-            format_duration(&age, model->nodes[recovery->replica]->figures.link_down_for * 1000),
+            format_day_clock(&age,
+                model->merged_wall - model->nodes[recovery->replica]->figures.link_down_for * 1000,
+                model->merged_wall),
             replica.text);
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY)

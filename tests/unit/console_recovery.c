@@ -1,6 +1,7 @@
 /* What the console advises for a lost primary, by what its nodes still have. No node runs:
  * tests/console/recovery.c kills real ones. */
 #include "console/model/build.h"
+#include "console/model/format.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
@@ -144,7 +145,9 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
         &(struct outage_copy){ .keys = ALL, .down_for = 900 }, 1, true);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect_eq(strstr(advice, "if 7001 wrote its RDB file in the last 15 min"),
+    struct format since;
+    format_day_clock(&since, model->merged_wall - 900000, model->merged_wall);
+    cr_expect_eq(strstr(advice, scratch_printf("if 7001 wrote its RDB file after %s", since.text)),
         outage_way_of(advice), "%s", advice);
     cr_expect_not_null(strstr(advice, "keys, but has been disconnected for 15 min"), "%s", advice);
     int primary = fake_cluster_find(model, 7001);
