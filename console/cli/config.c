@@ -371,8 +371,9 @@ static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
     free(targets);
     if (code == CLI_DONE && !cli->options.dry_run)
         cli_print(cli, "done%s\n",
-            request->rewrite || request->undo
-                ? ""
+            request->undo ? ""
+            : request->rewrite
+                ? "; after a restart, a node's command line or an included file can override it"
                 : "; --rewrite also writes it to the nodes' configuration files");
     return code;
 }

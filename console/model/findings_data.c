@@ -260,13 +260,17 @@ static void findings_find_last_seen(
             !model_node_is_lost(model->nodes[primary]))
             continue;
         struct format age, keys;
+        char saved[FORMAT_MAX + 40] = "";
+        if (seen->saving == MODEL_SAVES_RDB && seen->saved_at > 0 && seen->saved_at < UINT32_MAX)
+            text_print(saved, sizeof saved, " (last save or start: %s)",
+                format_day_clock(&age, seen->saved_at * 1000, model->merged_wall));
         const char *address = node->address.port == 0 ? seen->address : "";
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s was last seen %s ago%s%s: it ran %s, had %s%s; that may have changed since",
+            "%s was last seen %s ago%s%s: it ran %s, had %s%s%s; that may have changed since",
             finding_node_name(model, i).text,
             format_duration(&age, model_last_seen_age(model, node)),
             address[0] != '\0' ? " at " : "", address, seen->version,
-            format_keys(&keys, seen->keys), savings[seen->saving]);
+            format_keys(&keys, seen->keys), savings[seen->saving], saved);
         finding->is_logged = finding->once = true;
     }
 }
@@ -310,6 +314,7 @@ static void findings_find_unsaved(
             is_uncertain ? "RDB snapshots are disabled, and the append-only file may be incomplete"
             : is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
                             : "both RDB snapshots and the append-only file are disabled");
+        finding->once = true; /* never "resolved": it also ends if the keys are lost */
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
         else if (node->figures.lacks_config_file)
@@ -319,8 +324,11 @@ static void findings_find_unsaved(
                 "config set appendonly yes",
                 caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text);
         else
-            finding_advise(finding, "%s%s config set appendonly yes --rewrite", caution,
-                finding_command(model, node).text);
+            finding_advise(finding,
+                "make sure that neither its command line nor an included file sets appendonly no, "
+                "which would override the change after a restart. Then enable the directive%s%s%s "
+                "config set appendonly yes --rewrite",
+                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text);
         if (setting_evicts_any_key(&node->settings)) /* the application can do without them */
             finding->severity = FINDING_NOTE;
     }

@@ -285,6 +285,24 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
 
+/* Redis and Valkey replicas report no average TTL. A wrong guess causes a warning at worst. And a
+ * replica's own SAVE doesn't put its writes into the primary's file. */
+struct model_last_seen lost_keys_summarize(const struct model *model, int index)
+{
+    enum { GUESSED_TTL_MS = 24 * 3600 * 1000 };
+    const struct model_node *node = model->nodes[index],
+                            *owner = lost_keys_find_slot_owner(model, index);
+    struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
+    if (owner == node)
+        return own;
+    if (own.average_ttl <= 0)
+        own.average_ttl = primary.average_ttl > 0 ? primary.average_ttl : GUESSED_TTL_MS;
+    if (own.unsaved_changes <= 0)
+        own.unsaved_changes = primary.unsaved_changes > 0 || own.keys > primary.keys ||
+                              (node->last_seen.is_replica && node->last_seen.unsaved_changes > 0);
+    return own;
+}
+
 /* The latest sighting of a primary, or of a replica, with this primary's slots; NULL: there is
  * none. */
 static const struct model_last_seen *lost_keys_find_in_role(
@@ -366,6 +384,17 @@ static bool lost_keys_has_shrunk(const struct model *model, const struct model_l
            2 * lost_keys_count_left(seen, node) < lasting;
 }
 
+/* Whether the primary has loaded the keys that were seen. Some servers load the file of another
+ * shard, and then delete all its keys without a trace. */
+static bool lost_keys_has_loaded(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    if (model_node_deletes_strays(node) || model_node_may_hide_keys(node))
+        return figures->loaded_keys == seen->keys && figures->second_offset <= 0;
+    return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);
+}
+
 /* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */
 static bool lost_keys_has_received(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
@@ -374,7 +403,7 @@ static bool lost_keys_has_received(
         return false;
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
-           2 * node->figures.loaded_keys >= lost_keys_count_unexpired(model, seen);
+           lost_keys_has_loaded(model, seen, node);
 }
 
 /* Whether clients have deleted nearly all keys of some shard, which means that they flushed the
@@ -508,7 +537,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     const char *doubt = may_have_loaded  ? ", unless they were loaded from an append-only file"
                         : may_have_moved ? ", unless they had been migrated or deleted"
-                                         : ", unless they had expired or been deleted";
+                        : node->figures.keys >= seen->keys
+                            ? ", unless they have been restored since"
+                            : ", unless they had expired or been deleted";
     *loss = lost_keys_event(&node->id, model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,

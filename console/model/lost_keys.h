@@ -36,6 +36,9 @@ bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct m
 /* The node whose slots are saved with this node's keys: its primary if that is lost and this is the
  * best replica, with a full copy; otherwise the node itself. */
 const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index);
+/* The keys and offsets of a node that answers. If it stands in for its primary in that way, its
+ * average_ttl and unsaved_changes are estimates for that primary. */
+struct model_last_seen lost_keys_summarize(const struct model *model, int index);
 /* Compares what a primary has with last_seen of the node that had its slots, which may be of any
  * age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
  * again. */

@@ -42,6 +42,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .expires = expires,
         .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
         .unsaved_changes = json_integer_value(json_object_get(json, "unsaved_changes")),
+        .saved_at = json_integer_value(json_object_get(json, "saved_at")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
@@ -75,32 +76,33 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                             *owner = lost_keys_find_slot_owner(model, index);
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
+    struct model_last_seen now = lost_keys_summarize(model, index);
     enum model_saving saving = model_node_saving(node);
     bool has_surplus = model_has_surplus(model, node) || model_had_surplus(model, node);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
-        seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
-        lost_keys_has_same_slots(seen, owner) &&
+        seen->saved_at == figures->saved_at && seen->had_surplus == has_surplus &&
+        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
-        figures->average_ttl / 2 <= seen->average_ttl &&
-        seen->average_ttl / 2 <= figures->average_ttl &&
-        (seen->unsaved_changes > 0) == (figures->unsaved_changes > 0) &&
+        now.average_ttl / 2 <= seen->average_ttl && seen->average_ttl / 2 <= now.average_ttl &&
+        (seen->unsaved_changes > 0) == (now.unsaved_changes > 0) &&
         model->merged_wall - seen->wall < REFRESH_MS)
         return false;
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:i}",
+               json_pack(
+                   "{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:i,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
-                   (json_int_t)figures->expires, "average_ttl", (json_int_t)figures->average_ttl,
-                   "unsaved_changes", (json_int_t)figures->unsaved_changes, "replid2",
-                   figures->replid2, "replid", figures->replid, "offset",
-                   (json_int_t)figures->offset, "slots",
+                   (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
+                   "unsaved_changes", (json_int_t)now.unsaved_changes, "replid2", figures->replid2,
+                   "replid", figures->replid, "offset", (json_int_t)figures->offset, "slots",
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
                    (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
-                   has_surplus, "saving", (int)saving)) == 0;
+                   has_surplus, "saving", (int)saving, "saved_at",
+                   (json_int_t)figures->saved_at)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

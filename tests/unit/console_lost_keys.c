@@ -415,6 +415,30 @@ Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_r
     }
 }
 
+Test(console_lost_keys, a_replica_does_not_hide_the_ttl_or_the_unsaved_writes_of_its_primary)
+{
+    fake_cluster_say(model, 7001,
+        "rdb_changes_since_last_save:5\r\n"
+        "db0:keys=5461,expires=5461,avg_ttl=999000\r\n");
+    fake_cluster_silence(model, 7001);
+    fake_cluster_silence(model, 7004);
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_link_status:down\r\n"
+        "master_link_down_since_seconds:1\r\nrdb_changes_since_last_save:0\r\n"
+        "db0:keys=5461,expires=5461,avg_ttl=0\r\n");
+    fake_cluster_update(model);
+    struct model_last_seen seen = lost_keys_summarize(model, fake_cluster_find(model, 7005));
+    cr_expect_eq(seen.average_ttl, 999000);
+    cr_expect_gt(seen.unsaved_changes, 0);
+}
+
+Test(console_lost_keys, the_file_of_another_shard_does_not_count_as_loaded)
+{
+    struct model_event loss;
+    come_back("run_id:b\r\nredis_version:8.6.2\r\nrdb_last_load_keys_loaded:5400");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
+}
+
 Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
 {
     fake_cluster_silence(model, 7004);
@@ -425,6 +449,7 @@ Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
     cr_assert_not_null(finding);
     cr_expect_eq(finding->severity, FINDING_WARNING);
     cr_expect_not_null(strstr(finding->advice, "--rewrite"), "%s", finding->advice);
+    cr_expect_not_null(strstr(finding->advice, "command line"), "%s", finding->advice);
     fake_cluster_say(model, 7001, "config_file:\r\ndb0:keys=5,expires=0\r\n");
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "nothing-saved");
