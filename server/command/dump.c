@@ -191,6 +191,7 @@ static void dump_restore(struct call *call)
     } else {
         entry_free(entry);
         if (there) {
+            counter_add(&call->executor->counters.expired_by_command, 1);
             key_delete(call, &key);
             key_notify(call, &key, NOTIFY_GENERIC, "del");
             call_effect_delete(call, call->argv[1]);

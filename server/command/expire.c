@@ -87,6 +87,7 @@ static void expire_set(struct call *call, int64_t unit, int64_t base)
         return;
     }
     if (expire_is_past(call, when)) {
+        counter_add(&call->executor->counters.expired_by_command, 1);
         key_delete(call, &key);
         key_notify(call, &key, NOTIFY_GENERIC, "del");
         reply_integer(call->reply, 1);

@@ -340,8 +340,8 @@ static void info_write_stats(struct buffer *out)
     buffer_printf(out,
         "expired_keys:%" PRIu64 "\r\nexpired_subkeys:%" PRIu64 "\r\nkeyspace_hits:%" PRIu64
         "\r\nkeyspace_misses:%" PRIu64 "\r\ntotal_error_replies:%" PRIu64 "\r\n",
-        total.expired, total.expired_fields, total.keyspace_hits, total.keyspace_misses,
-        total.errors);
+        total.expired + total.expired_by_command, total.expired_fields, total.keyspace_hits,
+        total.keyspace_misses, total.errors);
     info_write_expiry(out, &total, &rates);
     info_write_sockets(out, &total);
     info_write_event_loops(out, &total, &rates);

@@ -53,6 +53,7 @@ void string_effect_set(
 
 void string_delete_key(struct call *call, struct key *key, bool expired)
 {
+    counter_add(&call->executor->counters.expired_by_command, expired);
     key_delete(call, key);
     key_notify(call, key, NOTIFY_GENERIC, "del");
     call_effect(

@@ -33,7 +33,8 @@ struct executor_counters {
      * expired, how many microseconds it took, and how often it stopped because its time was used
      * up. */
     _Atomic uint64_t expire_checked, expire_expired, expire_us, expire_cut_short;
-    _Atomic uint64_t expired_actively; /* keys that the expiry cycle has removed */
+    _Atomic uint64_t expired_actively;   /* keys that the expiry cycle has removed */
+    _Atomic uint64_t expired_by_command; /* keys given an expiry in the past; not in `expired` */
     /* Clients that were closed for client-query-buffer-limit and client-output-buffer-limit. */
     _Atomic uint64_t closed_for_input, closed_for_output;
     /* Of a worker's event loop: its turns, the clock ticks in which it did not wait, and those of

@@ -88,6 +88,10 @@ Test(info, counts_expiry_failed_saves_and_the_time_of_event_loops)
     node_expect(node, "OK", "SET k v PX 1");
     node_expect(node, "1", "HSETEX h PX 1 FIELDS 2 a 1 b 2");
     expect_soon(node, "expired_keys_active", 1);
+    int64_t expired = node_info_number(node, "expired_keys");
+    node_expect(node, "OK", "SET past value");
+    node_expect(node, "OK", "SET past value PXAT 1");
+    expect_soon(node, "expired_keys", expired + 1);
     expect_soon(node, "expired_subkeys_active", 2);
     expect_soon(node, "expired_fields", 2);
     cr_expect_geq(node_info_number(node, "used_memory_peak_time"), started);
