@@ -33,7 +33,8 @@ struct model_event {
     enum model_event_kind kind;
     enum model_severity severity;
     const char *finding; /* the name of its row in the table of findings; NULL: not a finding */
-    struct node_id node; /* of a loss: the primary that lacks the keys; empty for a slot move */
+    struct node_id node; /* of a loss: the primary that lacks the keys, or the source of the move */
+    bool is_of_move;     /* the loss happened in a slot move */
     char text[MODEL_EVENT_TEXT];
 };
 

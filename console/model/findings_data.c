@@ -33,10 +33,11 @@ static void findings_find_lost_keys(
         finding->is_logged = finding->once = true;
         finding_advise(finding,
             "%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
-            "append-only and dump.rdb.replaced-* files on the shard's current and former nodes. "
+            "append-only and dump.rdb.replaced-* files on the %s. "
             "slotctl restore FILE --missing restores keys from an RDB file. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
-            count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "");
+            count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "",
+            loss->is_of_move ? "nodes of both shards" : "shard's current and former nodes");
     }
     if (model->log.loss_count < MODEL_LOSSES_MAX)
         return;

@@ -396,6 +396,19 @@ static void findings_find_lost_target(
         target->operation);
 }
 
+static void findings_find_uncounted_move(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    if (!model->has_uncounted_move)
+        return;
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
+        "slotctl can't tell yet whether an earlier slot move has lost keys");
+    finding->once = true;
+    finding_advise(finding,
+        "wait for running migrations, repair the other findings, and allow CLUSTER "
+        "COUNTKEYSINSLOT; then run slotctl check again");
+}
+
 const struct finding_row findings_of_hidden_keys[] = {
     { "keys-hidden", FINDING_PROBLEM, 0, findings_find_hidden_keys,
         "these keys appear to be missing", FINDING_AT_NODE },
@@ -409,5 +422,7 @@ const struct finding_row findings_of_misplaced_keys[] = {
         "these keys appear to be missing", FINDING_IN_SLOTS },
     { "target-lost", FINDING_WARNING, 0, findings_find_lost_target,
         "any keys that have moved appear to be missing", FINDING_IN_SLOTS },
+    { "move-uncounted", FINDING_NOTE, 0, findings_find_uncounted_move,
+        "nothing, unless keys were lost", FINDING_IN_SLOTS },
     { NULL },
 };

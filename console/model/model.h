@@ -102,6 +102,7 @@ struct model {
     struct model_log log;
     struct model_lost_target lost_target; /* set by last_seen_update() */
     char move_loss[MODEL_EVENT_TEXT]; /* likewise: the last loss in a move, until it is dismissed */
+    bool has_uncounted_move;          /* set by operation/move_recount.c */
 
     int64_t merged_at, merged_wall; /* client_now() and client_wall_clock() of the last merge */
     uint64_t change;                /* number of merges so far */

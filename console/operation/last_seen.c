@@ -183,6 +183,7 @@ static void last_seen_gather_losses(
             if (id != NULL)
                 node_id_parse(bytes_of(id), &node);
             struct model_event loss = lost_keys_event(&node, at < now ? at : now, certain);
+            loss.is_of_move = json_is_true(json_object_get(json, "move"));
             text_print(loss.text, sizeof loss.text, "%s", text);
             last_seen_add_loss(losses, &loss);
         }
@@ -200,8 +201,9 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
         json_array_append_new(
-            list, json_pack("{s:I,s:b,s:s,s:s}", "at", (json_int_t)loss->wall, "certain",
-                      loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text));
+            list, json_pack("{s:I,s:b,s:s,s:s,s:b}", "at", (json_int_t)loss->wall, "certain",
+                      loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text,
+                      "move", loss->is_of_move));
     }
     bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
                    json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
@@ -214,18 +216,23 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
  * is full, any shard may have lost keys. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
 {
-    for (size_t i = 0; i < model->node_count; i++)
+    for (size_t i = 0; i < model->node_count; i++) {
         model->nodes[i]->has_lost_keys = losses->count == MODEL_LOSSES_MAX;
+        model->nodes[i]->has_sent_lost_keys = false;
+    }
     model->move_loss[0] = '\0';
     for (unsigned i = 0; i < losses->count; i++) {
-        if (!node_id_is_set(&losses->events[i].node))
-            memcpy(model->move_loss, losses->events[i].text, sizeof model->move_loss);
-        int node = model_find_id(model, &losses->events[i].node);
-        if (node == MODEL_NOBODY || !node_id_is_set(&losses->events[i].node))
-            continue;
-        model->nodes[node]->has_lost_keys = true;
-        for (size_t n = 0; n < model->node_count && model->nodes[node]->shard >= 0; n++)
-            model->nodes[n]->has_lost_keys |= model->nodes[n]->shard == model->nodes[node]->shard;
+        const struct model_event *loss = &losses->events[i];
+        int named = node_id_is_set(&loss->node) ? model_find_id(model, &loss->node) : MODEL_NOBODY;
+        if (loss->is_of_move)
+            memcpy(model->move_loss, loss->text, sizeof model->move_loss);
+        for (int n = 0; named != MODEL_NOBODY && n < (int)model->node_count; n++) {
+            struct model_node *node = model->nodes[n];
+            if (n == named || (node->shard >= 0 && node->shard == model->nodes[named]->shard)) {
+                node->has_lost_keys = true;
+                node->has_sent_lost_keys |= loss->is_of_move;
+            }
+        }
     }
 }
 
@@ -385,10 +392,11 @@ bool last_seen_update(struct model *model, bool reports)
     return last_seen_merge(model, reports, NULL);
 }
 
-bool last_seen_save_move_loss(struct model *model, bool is_certain, const char *text)
+bool last_seen_save_move_loss(
+    struct model *model, const struct node_id *source, bool is_certain, const char *text)
 {
-    struct model_event loss =
-        lost_keys_event(&(struct node_id){ "" }, client_wall_clock(), is_certain);
+    struct model_event loss = lost_keys_event(source, client_wall_clock(), is_certain);
+    loss.is_of_move = true;
     text_print(loss.text, sizeof loss.text, "%s", text);
     return last_seen_merge(model, true, &loss);
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 struct model;
+struct node_id;
 struct slot_set;
 
 enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that keeps running */
@@ -18,7 +19,8 @@ enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that k
  * is remembered. */
 bool last_seen_update(struct model *model, bool reports);
 /* The same, with reports, and adds a loss in a slot move. False also if the list is full. */
-bool last_seen_save_move_loss(struct model *model, bool is_certain, const char *text);
+bool last_seen_save_move_loss(
+    struct model *model, const struct node_id *source, bool is_certain, const char *text);
 /* How many keys without an expiry the former members of the cluster had when they were last seen
  * with some of these slots. Reads the file. */
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);

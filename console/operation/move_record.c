@@ -87,8 +87,8 @@ struct move_stats move_record_parse_stats(struct bytes info, bool is_source)
 void move_record_compare(
     const struct move_record *record, unsigned slot, int64_t keys, struct move_shortfall *shortfall)
 {
-    if (keys < record->sent[slot]) {
-        shortfall->keys += record->sent[slot] - keys;
+    if (keys < record->keys[slot]) {
+        shortfall->keys += record->keys[slot] - keys;
         slot_set_add(&shortfall->slots, slot);
     }
 }

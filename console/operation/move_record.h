@@ -1,4 +1,4 @@
-/* What a slot move has sent, and whether keys that are missing afterwards are lost.
+/* How many keys a move has found in each slot, and whether keys that are missing afterwards are lost.
  *
  * Until its keys have been compared, each move has a file in the folder "moves" (state_file.h),
  * which is locked while the move runs. If it ends early, move_recount.h compares them. */
@@ -25,12 +25,11 @@ struct move_stats {
 /* This is also the format of the file, which never leaves the machine. */
 struct move_record {
     uint32_t format;
-    uint8_t uses_migrate; /* `sent` has only the keys that have arrived, not all of a slot */
-    uint8_t may_evict;    /* the user has accepted evictions */
+    uint8_t may_evict; /* the user has accepted evictions */
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
     struct move_stats before[MOVE_ENDS];
-    uint32_t sent[SLOT_COUNT]; /* keys */
+    uint32_t keys[SLOT_COUNT]; /* that the source had; 0 if the slot hasn't begun to move */
 };
 
 /* --- move_record.c --- */
@@ -51,7 +50,7 @@ extern const struct bytes move_record_stats_command[MOVE_STATS_ARGC];
 /* Parses the reply to that command, which must be followed by a NUL byte. */
 struct move_stats move_record_parse_stats(struct bytes info, bool is_source);
 
-/* Adds the slot to the shortfall if `keys` is less than what was sent. */
+/* Adds the slot to the shortfall if `keys` is less than the source had. */
 void move_record_compare(const struct move_record *record, unsigned slot, int64_t keys,
     struct move_shortfall *shortfall);
 /* Adds what has happened at one end, whose counters are `now`. */

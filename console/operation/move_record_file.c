@@ -67,13 +67,13 @@ struct move_record_file *move_record_create(struct move_record *record)
 void move_record_save_slot(
     struct move_record_file *file, const struct move_record *record, unsigned slot)
 {
-    size_t size = sizeof *record->sent;
-    move_record_write(file, record, offsetof(struct move_record, sent) + slot * size, size);
+    size_t size = sizeof *record->keys;
+    move_record_write(file, record, offsetof(struct move_record, keys) + slot * size, size);
 }
 
 void move_record_save_header(struct move_record_file *file, const struct move_record *record)
 {
-    move_record_write(file, record, 0, offsetof(struct move_record, sent));
+    move_record_write(file, record, 0, offsetof(struct move_record, keys));
 }
 
 /* --- reading --- */

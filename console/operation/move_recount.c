@@ -3,8 +3,8 @@
  *
  *   1. Poll the nodes, and count the keys of its slots at their current owners.
  *   2. Read the statistics of source and target, and of any other owner of slots that lack keys.
- *   3. Count all slots on all primaries, because a failover can leave keys behind.
- *   4. Poll again. The counts prove a loss only if the slots haven't moved since step 1. */
+ *   3. Count all slots on the primaries involved, because a failover can leave keys behind.
+ *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1. */
 #include "console/operation/move_recount.h"
 #include "common/memory.h"
 #include "console/client/client.h"
@@ -17,6 +17,7 @@
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/move_record.h"
+#include "console/operation/plan_build.h"
 #include <event2/event.h>
 #include <stdlib.h>
 
@@ -41,9 +42,11 @@ struct move_recount {
     struct move_record record;
     struct move_shortfall shortfall;
     struct model_slot slots[SLOT_COUNT]; /* of the model in step 1 */
+    int32_t slot_keys[SLOT_COUNT];       /* the same */
     struct model_key_count *count;       /* NULL: none is running */
     struct client_node *connection;      /* owned; to the node that is asked in step 2 */
     int asked;                           /* the ends, and then the nodes of the model */
+    bool asks_successor;                 /* that node may have taken over from the source */
 };
 
 static void move_recount_open_next(struct move_recount *recount);
@@ -95,20 +98,11 @@ static bool move_recount_is_possible(const struct move_recount *recount)
             return false;
     }
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (recount->record.sent[s] > 0 && (!model->slots[s].served || model->slots[s].denied ||
+        if (recount->record.keys[s] > 0 && (!model->slots[s].served || model->slots[s].denied ||
                                                model->slots[s].second_owner != MODEL_NOBODY ||
                                                open_slots_lost_target(model, s) != MODEL_NOBODY))
             return false;
     return true;
-}
-
-/* What the source still has of an open slot was never sent. */
-static int64_t move_recount_owned_keys(const struct move_recount *recount, unsigned slot)
-{
-    const struct model *model = recount->model;
-    bool are_unsent = recount->record.uses_migrate && open_slots_has(model, slot) &&
-                      model->slots[slot].owner == move_recount_find(recount, MOVE_SOURCE);
-    return are_unsent ? 0 : model->slot_keys[slot];
 }
 
 static bool move_recount_owns_shortfall(const struct move_recount *recount, int node)
@@ -117,20 +111,39 @@ static bool move_recount_owns_shortfall(const struct move_recount *recount, int 
            slot_set_overlaps(&recount->model->nodes[node]->slots, &recount->shortfall.slots);
 }
 
+/* Whether the node is a primary that can have some of the missing keys. */
+static bool move_recount_is_involved(const struct move_recount *recount, int index)
+{
+    const struct model *model = recount->model;
+    if (model->nodes[index]->replica || model_node_is_lost(model->nodes[index]))
+        return false;
+    for (int end = 0; end < MOVE_ENDS; end++) {
+        int node = move_recount_find(recount, end);
+        if (node == MODEL_NOBODY || model_node_is_lost(model->nodes[node]) ||
+            plan_primary_of(model, node) == index)
+            return true; /* the successor of a lost node isn't always known */
+    }
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(&recount->shortfall.slots, s) &&
+            (model->slots[s].owner == index || open_slots_other_end(model, s) == index))
+            return true;
+    return false;
+}
+
 /* Whether the missing keys may be in a place that wasn't counted. */
 static bool move_recount_is_incomplete(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (node->replica ? recovery_is_last_copy(model, i)
-                          : !model_node_is_lost(node) && node->hidden_keys > 0)
+    for (int i = 0; i < (int)model->node_count; i++)
+        if ((model->nodes[i]->hidden_keys > 0 ||
+                recovery_find_last_copy(model, i) != MODEL_NOBODY) &&
+            move_recount_is_involved(recount, i))
             return true;
-    }
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (slot_set_has(&recount->shortfall.slots, s) &&
             (model->slots[s].owner != recount->slots[s].owner ||
-                model->slots[s].source != recount->slots[s].source))
+                model->slots[s].source != recount->slots[s].source ||
+                (open_slots_has(model, s) && model->slot_keys[s] != recount->slot_keys[s])))
             return true;
     return interrupted_find_lost_target(model).operation != 0;
 }
@@ -159,8 +172,7 @@ static struct move_shortfall move_recount_compare_all(const struct move_recount 
     }
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (slot_set_has(&recount->shortfall.slots, s))
-            move_record_compare(
-                &recount->record, s, move_recount_owned_keys(recount, s) + strays[s], &shortfall);
+            move_record_compare(&recount->record, s, model->slot_keys[s] + strays[s], &shortfall);
     free(strays);
     return shortfall;
 }
@@ -180,7 +192,8 @@ static void move_recount_conclude(struct move_recount *recount)
     enum move_verdict verdict = move_recount_judge(recount, &text);
     move_recount_end_record(
         recount, verdict >= MOVE_MAYBE_LOST &&
-                     last_seen_save_move_loss(recount->model, verdict == MOVE_LOST, text.text));
+                     last_seen_save_move_loss(recount->model, &recount->record.ids[MOVE_SOURCE],
+                         verdict == MOVE_LOST, text.text));
 }
 
 static void move_recount_on_all_keys(void *context, unsigned failed)
@@ -199,7 +212,7 @@ static void move_recount_count_all(struct move_recount *recount)
     int *primaries = memory_alloc(model->node_count * sizeof *primaries);
     size_t count = 0;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (!model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]))
+        if (move_recount_is_involved(recount, i))
             primaries[count++] = i;
     recount->count =
         model_key_count_start_at(model, primaries, count, move_recount_on_all_keys, recount);
@@ -208,7 +221,8 @@ static void move_recount_count_all(struct move_recount *recount)
 
 static void move_recount_ask_stats(struct move_recount *recount);
 
-/* There are no earlier counters of a third node, so everything since its start counts. */
+/* There are no earlier counters of a third node, so everything since its start counts. But the
+ * successor of the source has received each MIGRATE as a DEL. */
 static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;
@@ -222,7 +236,8 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
         move_record_add_stats(&recount->record, recount->asked, &now, &recount->shortfall);
     } else {
         recount->shortfall.removed += now.removed + now.evicted;
-        recount->shortfall.emptied += now.emptied;
+        recount->shortfall.emptied += recount->asks_successor ? 0 : now.emptied;
+        recount->shortfall.is_unknown = true;
     }
     recount->asked++;
     move_recount_ask_stats(recount);
@@ -243,6 +258,9 @@ static void move_recount_ask_stats(struct move_recount *recount)
             recount->shortfall.is_unknown = true;
             continue;
         }
+        recount->asks_successor = source == MODEL_NOBODY ||
+                                  model_node_is_lost(model->nodes[source]) ||
+                                  plan_primary_of(model, source) == node;
         client_node_free(recount->connection);
         recount->connection =
             client_node_new(model_poll_client(model), &model->nodes[node]->address);
@@ -263,12 +281,13 @@ static void move_recount_on_keys(void *context, unsigned failed)
     recount->count = NULL;
     recount->shortfall = (struct move_shortfall){ 0 };
     recount->asked = 0;
+    memcpy(recount->slot_keys, model->slot_keys, sizeof recount->slot_keys);
     for (unsigned s = 0; failed == 0 && s < SLOT_COUNT; s++) {
-        if (recount->record.sent[s] == 0)
+        if (recount->record.keys[s] == 0)
             continue;
         int64_t arrived = open_slots_has(model, s) ? model->open_keys[s] : 0;
-        move_record_compare(&recount->record, s, move_recount_owned_keys(recount, s) + arrived,
-            &recount->shortfall);
+        move_record_compare(
+            &recount->record, s, model->slot_keys[s] + arrived, &recount->shortfall);
     }
     if (recount->shortfall.keys > 0)
         move_recount_ask_stats(recount);
@@ -284,7 +303,7 @@ static void move_recount_count(struct move_recount *recount)
         return;
     }
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (recount->record.sent[s] > 0)
+        if (recount->record.keys[s] > 0)
             slot_set_add(&slots, s);
     memcpy(recount->slots, recount->model->slots, sizeof recount->slots);
     recount->has_counted = true;
@@ -305,15 +324,17 @@ static void move_recount_open_next(struct move_recount *recount)
     client_node_free(recount->connection);
     recount->connection = NULL;
     recount->file = move_record_open_next(recount->model, recount->cursor, &recount->record);
-    recount->is_done |= recount->file == NULL;
-    if (recount->file == NULL)
+    if (recount->file == NULL) {
+        recount->is_done = true;
+        recount->model->has_uncounted_move = recount->postponed > 0;
         move_recount_later(recount,
             recount->has_counted && recount->postponed > 0 ? BACKOFF_MS : REPEAT_MS,
             move_recount_begin_pass);
-    else if (move_recount_is_possible(recount))
+    } else if (move_recount_is_possible(recount)) {
         move_recount_poll(recount, move_recount_count);
-    else
+    } else {
         move_recount_end_record(recount, false);
+    }
 }
 
 /* --- starting and stopping --- */
@@ -345,11 +366,10 @@ static bool move_recount_is_done(void *context)
     return ((const struct move_recount *)context)->is_done;
 }
 
-unsigned move_recount_run(struct model *model)
+void move_recount_run(struct model *model)
 {
     struct move_recount *recount = move_recount_start(model);
     client_run_until(model_poll_client(model), move_recount_is_done, recount, LIMIT_MS);
-    unsigned postponed = recount->postponed + (recount->file != NULL);
+    model->has_uncounted_move |= !recount->is_done;
     move_recount_stop(recount);
-    return postponed;
 }

@@ -171,7 +171,7 @@ struct move_count {
     struct move_record_file *file;   /* owned; NULL: there is none */
     struct move_shortfall shortfall; /* without the statistics */
     struct move_stats now[MOVE_ENDS];
-    bool any_sent;
+    bool has_keys;
     bool all_databases;     /* they were counted with SLOT-STATS */
     bool needs_verdict;     /* the last atomic batch lacks keys */
     bool begun, done;       /* the count at the end */
@@ -414,7 +414,8 @@ void step_move_log_conflicts(struct operation *operation);
 
 /* To be called before the first key moves. */
 void step_count_begin(struct operation *operation);
-void step_count_sent(struct moving_slot *slot, size_t keys);
+/* The source has listed this many keys for the next MIGRATE, and slot->last_keys is set. */
+void step_count_listed(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
 void step_count_set(struct move_count *count, unsigned slot, int64_t keys);

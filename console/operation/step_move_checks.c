@@ -444,7 +444,7 @@ static void step_check_room(struct operation *operation)
     int64_t bytes = 0;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         int64_t keys = move->atomic.keys > 0
-                           ? (int64_t)move->count.record.sent[slot] /* just counted */
+                           ? (int64_t)move->count.record.keys[slot] /* just counted */
                            : operation->options.model->slot_keys[slot];
         if (slot_set_has(&move->atomic.batch, slot) && keys > 0)
             bytes += step_room_estimate(operation, slot, keys);

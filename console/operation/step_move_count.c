@@ -1,4 +1,4 @@
-/* Counts the keys that a move has sent, and those that its target has at the end. If keys are lost
+/* Counts the keys that the source has in each slot, and those that the target has at the end. If keys are lost
  * (move_record.c), the operation doesn't succeed. An atomic move is also judged after each batch
  * that lacks keys, because whatever has lost them would lose those of the next batch, too. A move
  * that ends early leaves the comparison to move_recount.c.
@@ -32,23 +32,61 @@ static int step_count_node(const struct step_move *move, enum move_end end)
 
 static void step_count_save(struct move_count *count, unsigned slot, uint32_t keys)
 {
-    if (count->record.sent[slot] == keys)
+    if (count->record.keys[slot] == keys)
         return;
-    if (!count->any_sent)
+    if (!count->has_keys)
         count->file = move_record_create(&count->record);
-    count->any_sent = true;
-    count->record.sent[slot] = keys;
+    count->has_keys = true;
+    count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);
 }
 
-void step_count_sent(struct moving_slot *slot, size_t keys)
+/* The answer to COUNTKEYSINSLOT, or to SLOT-STATS: [[slot, ["key-count", keys, ...]]]. Returns -1
+ * if it has no number. */
+static int64_t step_count_read_keys(const redisReply *reply)
+{
+    static const size_t path[] = { 0, 1, 1 };
+    for (size_t i = 0; i < 3 && reply != NULL && reply->type == REDIS_REPLY_ARRAY; i++)
+        reply = path[i] < reply->elements ? reply->element[path[i]] : NULL;
+    return reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : -1;
+}
+
+/* Only SLOT-STATS counts all databases; servers that have several know it. */
+static size_t step_count_write_request(struct bytes argv[5], const char *slot, bool all_databases)
+{
+    struct bytes number = bytes_of(slot);
+    argv[0] = BYTES("CLUSTER");
+    argv[1] = all_databases ? BYTES("SLOT-STATS") : BYTES("COUNTKEYSINSLOT");
+    argv[2] = all_databases ? BYTES("SLOTSRANGE") : number;
+    argv[3] = argv[4] = number;
+    return all_databases ? 5 : 3;
+}
+
+/* `left`: the source still has at least this many keys of the slot. */
+static void step_count_raise(struct moving_slot *slot, int64_t left)
 {
     struct move_count *count = &slot->operation->move->count;
-    if (!count->record.uses_migrate) {
-        count->record.uses_migrate = true;
-        move_record_save_header(count->file, &count->record);
-    }
-    step_count_save(count, slot->number, count->record.sent[slot->number] + (uint32_t)keys);
+    if (left < INT32_MAX && slot->keys_moved + left > count->record.keys[slot->number])
+        step_count_save(count, slot->number, (uint32_t)(slot->keys_moved + left));
+}
+
+static void step_count_on_left(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_count_raise(context, step_count_read_keys(reply));
+}
+
+/* The request uses the connection of the slot's MIGRATE, so it is answered first. */
+void step_count_listed(struct moving_slot *slot, size_t keys)
+{
+    struct step_move *move = slot->operation->move;
+    const struct model_node *source = step_node_in_model(slot->operation, move->source);
+    bool all = source != NULL && model_node_has_databases(source);
+    struct bytes argv[5];
+    step_count_raise(slot, (int64_t)keys);
+    if (slot->keys_moved == 0 && (all || !slot->last_keys))
+        step_move_slot_ask(slot, move->source, step_count_on_left, argv,
+            step_count_write_request(argv, slot->text, all));
 }
 
 void step_count_set(struct move_count *count, unsigned slot, int64_t keys)
@@ -60,7 +98,7 @@ void step_count_set(struct move_count *count, unsigned slot, int64_t keys)
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
 {
     move_record_compare(&count->record, slot, keys, &count->shortfall);
-    count->needs_verdict |= keys < count->record.sent[slot];
+    count->needs_verdict |= keys < count->record.keys[slot];
 }
 
 /* --- the verdict --- */
@@ -112,9 +150,9 @@ static void step_count_judge(struct operation *operation)
             move->failing = count->are_lost = true;
             move->failed_at = move->target;
             /* After a restart, a replica may still take over with the keys. */
-            is_settled =
-                !shortfall.has_restarted &&
-                last_seen_save_move_loss(operation->options.model, verdict == MOVE_LOST, text.text);
+            is_settled = !shortfall.has_restarted &&
+                         last_seen_save_move_loss(operation->options.model,
+                             &count->record.ids[MOVE_SOURCE], verdict == MOVE_LOST, text.text);
         }
         move_record_close(count->file, is_settled);
         count->file = NULL;
@@ -231,16 +269,6 @@ bool step_count_ask_evictions(struct operation *part, void (*next)(struct operat
 
 static void step_count_ask(struct operation *operation);
 
-/* The answer to COUNTKEYSINSLOT, or to SLOT-STATS: [[slot, ["key-count", keys, ...]]]. Returns -1
- * if it has no number. */
-static int64_t step_count_read_keys(const redisReply *reply)
-{
-    static const size_t path[] = { 0, 1, 1 };
-    for (size_t i = 0; i < 3 && reply != NULL && reply->type == REDIS_REPLY_ARRAY; i++)
-        reply = path[i] < reply->elements ? reply->element[path[i]] : NULL;
-    return reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : -1;
-}
-
 static void step_count_on_keys(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -279,8 +307,7 @@ static void step_count_on_view(
     step_count_ask_info(operation, true);
 }
 
-/* Asks for the next slots. Only SLOT-STATS counts all databases; servers that have several know
- * it. */
+/* Asks for the next slots. */
 static void step_count_ask(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -288,17 +315,15 @@ static void step_count_ask(struct operation *operation)
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
          count->next++) {
         char number[8];
-        if (count->record.sent[count->next] == 0)
+        if (count->record.keys[count->next] == 0)
             continue;
         snprintf(number, sizeof number, "%u", count->next);
-        struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"), bytes_of(number) };
-        struct bytes stats[] = { BYTES("CLUSTER"), BYTES("SLOT-STATS"), BYTES("SLOTSRANGE"),
-            argv[2], argv[2] };
-        bool all = move->selects || count->all_databases;
+        struct bytes argv[5];
+        size_t argc = step_count_write_request(argv, number, move->selects || count->all_databases);
         count->waiting++;
         step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_move_request_ms(operation), step_count_on_keys, (void *)(uintptr_t)count->next,
-            all ? stats : argv, all ? 5 : 3);
+            argv, argc);
     }
     if (count->waiting > 0)
         return;
@@ -311,7 +336,7 @@ static void step_count_ask(struct operation *operation)
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
-    if (!count->any_sent || count->done)
+    if (!count->has_keys || count->done)
         return true;
     if (!count->begun) {
         count->begun = true;

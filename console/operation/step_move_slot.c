@@ -273,8 +273,6 @@ static void step_slot_batch_done(struct moving_slot *slot, bool moved)
     slot->failures = 0;
     slot->keys_moved += moved ? (unsigned)slot->keys : 0;
     slot->operation->whole->keys_done += moved ? (int64_t)slot->keys : 0;
-    if (moved)
-        step_count_sent(slot, slot->keys);
     step_move_replicas_note(slot->operation);
     step_progress(slot->operation);
     step_move_repeat_name(slot->operation);
@@ -510,6 +508,7 @@ static void step_slot_on_keys(
             "IMPORTING", step_slot_node_id(operation, operation->move->source));
     } else {
         slot->last_keys = reply->elements < slot->wanted;
+        step_count_listed(slot, reply->elements);
         step_slot_queue_migrate(slot, reply);
     }
 }

@@ -99,6 +99,48 @@ Test(move_counts, resume_reports_the_loss_of_a_killed_move)
     expect_loss_until_dismissed(both_lost);
 }
 
+/* The keys that redis-cli moves must not make up for the lost ones. */
+Test(move_counts, a_loss_is_found_after_another_tool_has_closed_the_slot, LONG_TEST)
+{
+    suspend_move();
+    kill(pid, SIGKILL);
+    finish_move();
+    lose_moved_keys();
+    shell_run(
+        SLOTCTL_LIMIT_MS, NULL, "redis-cli --cluster fix %s --cluster-yes", node_address(source));
+    const char *options = scratch_printf("-p %d", port);
+    node_expect(target, "OK", "ACL SETUSER default -cluster|countkeysinslot");
+    cr_expect(slotctl_finds(options, "move-uncounted", "note", ""), "%s", slotctl_output);
+    node_expect(target, "OK", "ACL SETUSER default +@all");
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", both_lost), "%s", slotctl_output);
+    node_expect(source, "OK", "CONFIG SET repl-diskless-sync no save %s", "3600 1");
+    cr_expect(slotctl("%s --yes backup %s", options, scratch_path("backup")) == 1 &&
+                  slotctl_printed("could overwrite"),
+        "%s", slotctl_output);
+}
+
+/* The source's replica has received a DEL for each MIGRATE. */
+Test(move_counts, a_loss_is_found_after_a_failover_of_the_source, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "enable-debug-command yes\nrepl-diskless-sync-delay 0\n");
+    struct node *successor = cluster->nodes[3];
+    target = cluster->nodes[1];
+    port = cluster_first_port(cluster);
+    slotctl_wait_clean(cluster);
+    node_expect(target, "OK", "SAVE");
+    start_move(slotctl_add_ballast(cluster, 0));
+    wait_until(30000, node_integer(target, "DBSIZE") > 300);
+    kill(pid, SIGKILL);
+    finish_move();
+    wait_until(30000, node_in_sync(successor, cluster->nodes[0]));
+    lose_moved_keys();
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, node_has_role(cluster->nodes[0], "slave"));
+    wait_until(30000, slotctl_finds(scratch_printf("-p %d", port), "keys-lost", "warning",
+                          "of slot 0 may be lost"));
+}
+
 Test(move_counts, watch_reports_the_loss_of_a_killed_move, LONG_TEST)
 {
     suspend_move();
@@ -115,11 +157,9 @@ Test(move_counts, watch_reports_the_loss_of_a_killed_move, LONG_TEST)
 Test(move_counts, deleted_and_misplaced_keys_are_no_loss, LONG_TEST)
 {
     suspend_move();
-    kill(pid, SIGCONT);
-    wait_until(30000, node_integer(source, "DBSIZE") < SLOTCTL_BALLAST * 2 / 5);
     kill(pid, SIGKILL);
     finish_move();
-    node_expect(target, "2", "DEL {06S}1 {06S}2");
+    node_expect(target, "*", "GETDEL {06S}1");
     node_expect(source, "OK", "CLUSTER SETSLOT 50 STABLE");
     node_expect(target, "OK", "CLUSTER SETSLOT 50 STABLE");
     cr_expect(slotctl("-p %d --yes resume 1", port) == 0 && !slotctl_printed("lost"), "%s",
