@@ -59,19 +59,33 @@ struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, 
         .node = *primary };
 }
 
+/* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
+ * growing through failovers and restarts, except for restarts from an append-only file. */
+static int64_t lost_keys_count_rolled_back(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    struct model_last_seen related = *seen;
+    if (node->figures.aof == MODEL_AOF_OFF && seen->saving != MODEL_SAVES_AOF)
+        memcpy(related.replid, node->figures.replid2, sizeof related.replid);
+    return recovery_count_rolled_back(&related, node);
+}
+
 /* For a primary that has restarted. The number of keys may be the same, as with streams. */
 static bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[primary];
-    int64_t bytes = recovery_count_rolled_back(seen, node);
+    int64_t bytes = lost_keys_count_rolled_back(seen, node);
     struct format size;
     if (bytes == 0)
         return false;
-    *loss = lost_keys_event(&node->id, wall, true);
+    /* A replica doesn't know whether its primary had unsaved changes. */
+    bool certain = recovery_count_rolled_back(seen, node) > 0 &&
+                   !(seen->is_replica && (bytes % RECOVERY_PING_BYTES == 0 || seen->expires > 0));
+    *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text,
-        "shard %s has lost at least %s of writes: %s was restarted with an older RDB file",
-        model->shards[node->shard].letter, format_bytes(&size, bytes),
+        "shard %s %s lost at least %s of writes: %s was restarted with an older RDB file",
+        model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
         finding_node_name(model, primary).text);
     return true;
 }
@@ -285,6 +299,15 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
 
+/* Whether a replica was seen with writes that its primary didn't have yet when it was last seen. */
+static bool lost_keys_has_later_writes(
+    const struct model_last_seen *replica, const struct model_last_seen *primary)
+{
+    int64_t bytes = replica->offset - primary->offset;
+    return replica->keys > primary->keys || (strcmp(replica->replid, primary->replid) == 0 &&
+                                                bytes > 0 && bytes % RECOVERY_PING_BYTES != 0);
+}
+
 /* Redis and Valkey replicas report no average TTL. A wrong guess causes a warning at worst. And a
  * replica's own SAVE doesn't put its writes into the primary's file. */
 struct model_last_seen lost_keys_summarize(const struct model *model, int index)
@@ -298,7 +321,8 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
     if (own.average_ttl <= 0)
         own.average_ttl = primary.average_ttl > 0 ? primary.average_ttl : GUESSED_TTL_MS;
     if (own.unsaved_changes <= 0)
-        own.unsaved_changes = primary.unsaved_changes > 0 || own.keys > primary.keys ||
+        own.unsaved_changes = primary.unsaved_changes > 0 ||
+                              lost_keys_has_later_writes(&own, &primary) ||
                               (node->last_seen.is_replica && node->last_seen.unsaved_changes > 0);
     return own;
 }
@@ -332,7 +356,8 @@ static const struct model_last_seen *lost_keys_find_last_seen(
                                  *replica = lost_keys_find_in_role(model, primary, true);
     if (owner == NULL || replica == NULL)
         return owner != NULL ? owner : replica;
-    return replica->wall > owner->wall && replica->keys > owner->keys ? replica : owner;
+    return replica->wall > owner->wall && lost_keys_has_later_writes(replica, owner) ? replica
+                                                                                     : owner;
 }
 
 static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
@@ -472,7 +497,7 @@ static enum lost_keys_result lost_keys_decide(
     bool has_rolled_back =
         !lost_keys_is_same_process(seen, node) &&
         (seen == &node->last_seen || node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
-        recovery_count_rolled_back(seen, node) > 0;
+        lost_keys_count_rolled_back(seen, node) > 0;
     if (!has_rolled_back && !lost_keys_are_missing(model, seen, node))
         return LOST_KEYS_NONE;
     return lost_keys_is_pending(model, seen, node) ? LOST_KEYS_MISSING : LOST_KEYS_LOST;

@@ -432,6 +432,22 @@ Test(console_lost_keys, a_replica_does_not_hide_the_ttl_or_the_unsaved_writes_of
     cr_expect_gt(seen.unsaved_changes, 0);
 }
 
+Test(console_lost_keys, a_rollback_is_found_without_a_change_in_the_number_of_keys)
+{
+    static const char info[] =
+        "run_id:b\r\naof_enabled:0\r\nmaster_replid2:%s\r\nsecond_repl_offset:50\r\n"
+        "db0:keys=5461,expires=0";
+    struct model_event loss;
+    come_back(scratch_printf(info, "oldest"))->last_seen.unsaved_changes = 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "the file is from before two failovers");
+    come_back_unseen(scratch_printf(info, "old"), true);
+    struct model_last_seen *primary = &model->nodes[fake_cluster_find(model, 7001)]->last_seen;
+    primary->keys = ALL;
+    primary->offset = 49;
+    model->nodes[fake_cluster_find(model, 7004)]->last_seen.unsaved_changes = 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "the writes were seen only on the replica");
+}
+
 Test(console_lost_keys, the_file_of_another_shard_does_not_count_as_loaded)
 {
     struct model_event loss;
