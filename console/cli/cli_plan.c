@@ -2,7 +2,6 @@
  * well-defined state and reports it; a second Ctrl-C ends the program at once. So do SIGTERM and
  * SIGHUP. */
 #include "console/cli/cli_plan.h"
-#include "common/text.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_nodes.h"
@@ -243,10 +242,10 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
     if (model->move_loss[0] == '\0' || strcmp(model->move_loss, known) == 0 ||
         strstr(cli->error, model->move_loss) != NULL)
         return code;
-    char failure[sizeof cli->error] = "";
-    if (code != CLI_DONE)
-        text_print(failure, sizeof failure, "\n%s", cli->error);
-    return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check%s", model->move_loss, failure);
+    if (code == CLI_DONE)
+        return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", model->move_loss);
+    cli_announce(cli, "warning: %s; see slotctl check", model->move_loss);
+    return code;
 }
 
 static int cli_plan_operate(struct cli *cli, const struct plan *plan)

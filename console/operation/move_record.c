@@ -134,7 +134,9 @@ enum move_verdict move_record_judge(
         return MOVE_COMPLETE;
     format_keys(&keys, shortfall->keys);
     if (shortfall->has_restarted) {
-        error_set(text, "%s restarted during the move, and doesn't have all the keys that %s sent",
+        error_set(text,
+            "%s restarted during the move, and doesn't have all the keys that %s sent; "
+            "they may also have expired or been deleted",
             target, source);
     } else if (shortfall->is_disowned) {
         error_set(text, "%s has given up slots that it had just received", target);
@@ -151,8 +153,9 @@ enum move_verdict move_record_judge(
             source);
     } else if (shortfall->is_unknown) {
         error_set(text,
-            "fewer keys were found than %s was moving to %s, and the statistics of deletions are "
-            "incomplete",
+            "fewer keys were found than %s was moving to %s, and slotctl can't tell whether the "
+            "others "
+            "have expired or been deleted",
             source, target);
     } else {
         error_set(text,

@@ -24,7 +24,7 @@
 enum {
     POLL_MS = 5,
     REPEAT_MS = 5000,
-    BACKOFF_MS = 60000, /* after counting in vain */
+    BACKOFF_MS = 60000, /* after a pass that has counted keys */
     LIMIT_MS = 60000,
 };
 
@@ -78,6 +78,18 @@ static void move_recount_end_record(struct move_recount *recount, bool is_settle
     move_record_close(recount->file, is_settled);
     recount->file = NULL;
     recount->postponed += !is_settled;
+    move_recount_later(recount, 0, move_recount_open_next);
+}
+
+/* The record of a later move has only the keys that are left at the source. So this one is kept
+ * until its slots are closed. */
+static void move_recount_end_without_loss(struct move_recount *recount)
+{
+    bool any_open = false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        any_open |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
+    move_record_close(recount->file, !any_open);
+    recount->file = NULL;
     move_recount_later(recount, 0, move_recount_open_next);
 }
 
@@ -269,7 +281,7 @@ static void move_recount_ask_stats(struct move_recount *recount)
         return;
     }
     if (move_recount_judge(recount, NULL) == MOVE_EXPLAINED)
-        move_recount_end_record(recount, true);
+        move_recount_end_without_loss(recount);
     else
         move_recount_count_all(recount);
 }
@@ -291,8 +303,10 @@ static void move_recount_on_keys(void *context, unsigned failed)
     }
     if (recount->shortfall.keys > 0)
         move_recount_ask_stats(recount);
+    else if (failed == 0)
+        move_recount_end_without_loss(recount);
     else
-        move_recount_end_record(recount, failed == 0);
+        move_recount_end_record(recount, false);
 }
 
 static void move_recount_count(struct move_recount *recount)
@@ -327,9 +341,8 @@ static void move_recount_open_next(struct move_recount *recount)
     if (recount->file == NULL) {
         recount->is_done = true;
         recount->model->has_uncounted_move = recount->postponed > 0;
-        move_recount_later(recount,
-            recount->has_counted && recount->postponed > 0 ? BACKOFF_MS : REPEAT_MS,
-            move_recount_begin_pass);
+        move_recount_later(
+            recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
     } else if (move_recount_is_possible(recount)) {
         move_recount_poll(recount, move_recount_count);
     } else {

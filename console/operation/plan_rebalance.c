@@ -32,8 +32,8 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
         }
         if (model->slots[s].denied) {
             return error_set(error,
-                "no node claims slot %u, so its keys may be lost; slotctl check shows how to "
-                "repair this",
+                "no node claims slot %u. Unless another program is just moving it, its keys may be "
+                "lost: run slotctl check",
                 s);
         }
         if (model_node_is_lost(model->nodes[owner])) {

@@ -62,12 +62,12 @@ static size_t step_count_write_request(struct bytes argv[5], const char *slot, b
     return all_databases ? 5 : 3;
 }
 
-/* `left`: the source still has at least this many keys of the slot. */
-static void step_count_raise(struct moving_slot *slot, int64_t left)
+/* The source has at least this many keys in the slot. */
+static void step_count_raise(struct moving_slot *slot, int64_t keys)
 {
     struct move_count *count = &slot->operation->move->count;
-    if (left < INT32_MAX && slot->keys_moved + left > count->record.keys[slot->number])
-        step_count_save(count, slot->number, (uint32_t)(slot->keys_moved + left));
+    if (keys < INT32_MAX && keys > count->record.keys[slot->number])
+        step_count_save(count, slot->number, (uint32_t)keys);
 }
 
 static void step_count_on_left(
@@ -83,8 +83,10 @@ void step_count_listed(struct moving_slot *slot, size_t keys)
     const struct model_node *source = step_node_in_model(slot->operation, move->source);
     bool all = source != NULL && model_node_has_databases(source);
     struct bytes argv[5];
+    if (slot->keys_moved > 0)
+        return;
     step_count_raise(slot, (int64_t)keys);
-    if (slot->keys_moved == 0 && (all || !slot->last_keys))
+    if (all || !slot->last_keys)
         step_move_slot_ask(slot, move->source, step_count_on_left, argv,
             step_count_write_request(argv, slot->text, all));
 }
@@ -149,8 +151,8 @@ static void step_count_judge(struct operation *operation)
             text_print(move->failure, sizeof move->failure, "%s", text.text);
             move->failing = count->are_lost = true;
             move->failed_at = move->target;
-            /* After a restart, a replica may still take over with the keys. */
-            is_settled = !shortfall.has_restarted &&
+            /* A replica or a new owner may have the keys; the recount looks there. */
+            is_settled = !shortfall.has_restarted && !shortfall.is_disowned &&
                          last_seen_save_move_loss(operation->options.model,
                              &count->record.ids[MOVE_SOURCE], verdict == MOVE_LOST, text.text);
         }

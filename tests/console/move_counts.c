@@ -99,6 +99,23 @@ Test(move_counts, resume_reports_the_loss_of_a_killed_move)
     expect_loss_until_dismissed(both_lost);
 }
 
+/* The keys of the first attempt must not make up for those that the second one loses. */
+Test(move_counts, a_loss_in_a_resumed_slot_is_found, LONG_TEST)
+{
+    suspend_move();
+    kill(pid, SIGKILL);
+    finish_move();
+    node_expect(target, "OK", "SAVE");
+    int64_t saved = node_integer(target, "DBSIZE");
+    pid = slotctl_start(
+        scratch_path("move.out"), scratch_printf("-p %d --rate 50 --yes resume 1", port));
+    wait_until(30000, node_integer(target, "DBSIZE") > saved);
+    kill(pid, SIGKILL);
+    finish_move();
+    lose_moved_keys();
+    expect_loss_until_dismissed("keys of slot 50 are lost");
+}
+
 /* The keys that redis-cli moves must not make up for the lost ones. */
 Test(move_counts, a_loss_is_found_after_another_tool_has_closed_the_slot, LONG_TEST)
 {

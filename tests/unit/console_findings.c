@@ -1044,7 +1044,7 @@ Test(console_findings, each_has_a_test)
 {
     static const char *const files[] = { "findings", "findings_load", "findings_growth", "fix",
         "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership", "tls",
-        "interrupted" };
+        "interrupted", "move_counts" };
     const struct finding_row *row;
     const char *tests = "";
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
