@@ -24,9 +24,9 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
     if (node->has_sent_lost_keys && finding_has_figures(node) &&
         model_node_saving(node) != MODEL_SAVES_NOTHING)
         return error_set(error,
-            "keys are missing after a slot move, and the RDB file of %s may still have them. This "
-            "operation could overwrite it. Copy the RDB file of each node in the shard, and then "
-            "run slotctl check --dismiss",
+            "keys are missing after a slot move, and the files of %s may still have them. This "
+            "operation could overwrite these files. Copy the RDB and append-only files of each "
+            "node in the shard, and then run slotctl check --dismiss",
             finding_node_name(model, index).text);
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,

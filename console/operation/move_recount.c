@@ -20,6 +20,7 @@
 #include "console/operation/plan_build.h"
 #include <event2/event.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     POLL_MS = 5,
@@ -147,8 +148,8 @@ static bool move_recount_is_incomplete(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
     for (int i = 0; i < (int)model->node_count; i++)
-        if ((model->nodes[i]->hidden_keys > 0 ||
-                recovery_find_last_copy(model, i) != MODEL_NOBODY) &&
+        if ((recovery_find_last_copy(model, i) != MODEL_NOBODY ||
+                model->nodes[i]->hidden_keys_unknown) &&
             move_recount_is_involved(recount, i))
             return true;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -186,6 +187,9 @@ static struct move_shortfall move_recount_compare_all(const struct move_recount 
         if (slot_set_has(&recount->shortfall.slots, s))
             move_record_compare(&recount->record, s, model->slot_keys[s] + strays[s], &shortfall);
     free(strays);
+    for (int i = 0; i < (int)model->node_count; i++) /* hidden keys may be in any of these slots */
+        if (model->nodes[i]->hidden_keys > 0 && move_recount_is_involved(recount, i))
+            shortfall.keys -= MIN(shortfall.keys, model->nodes[i]->hidden_keys);
     return shortfall;
 }
 
