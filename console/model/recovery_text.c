@@ -504,9 +504,9 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s wrote its RDB file after %s (this host's time), and wasn't restarted after that "
-            "time, start it "
-            "again: that file is newer than the data of %s. Otherwise, ",
+            "if %s wrote its RDB file after %s (this host's time), and its last start was more "
+            "than repl-timeout (60 s by default) before that time, start it again: that file is "
+            "newer than the data of %s. Otherwise, ",
             name.text,
             format_day_clock(&age,
                 model->merged_wall - model->nodes[recovery->replica]->figures.link_down_for * 1000,
