@@ -60,7 +60,7 @@ struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, 
 }
 
 /* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
- * growing through failovers and restarts, except for restarts from an append-only file. */
+ * growing through failovers and restarts, except for restarts from an append-only file or without a replication backlog. */
 static int64_t lost_keys_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -292,9 +292,10 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
-        !model_node_is_lost(model->nodes[primary]))
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0)
         return node;
+    if (!model_node_is_lost(model->nodes[primary]))
+        return recovery_is_last_copy(model, index) ? model->nodes[primary] : node;
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
@@ -340,7 +341,8 @@ static const struct model_last_seen *lost_keys_find_in_role(
         const struct model_last_seen *seen =
             i < model->node_count ? &model->nodes[i]->last_seen : &primary->predecessor;
         if (seen->is_replica == as_replica && lost_keys_has_same_slots(seen, primary) &&
-            (!had_slots || seen->wall > primary->last_seen.wall) &&
+            (!had_slots || seen->wall > primary->last_seen.wall ||
+                (as_replica && seen->wall == primary->last_seen.wall)) &&
             (found == NULL || seen->wall > found->wall))
             found = seen;
     }
@@ -356,8 +358,9 @@ static const struct model_last_seen *lost_keys_find_last_seen(
                                  *replica = lost_keys_find_in_role(model, primary, true);
     if (owner == NULL || replica == NULL)
         return owner != NULL ? owner : replica;
-    return replica->wall > owner->wall && lost_keys_has_later_writes(replica, owner) ? replica
-                                                                                     : owner;
+    bool has_more =
+        lost_keys_has_later_writes(replica, owner) || strcmp(replica->replid, owner->replid) != 0;
+    return replica->wall >= owner->wall && has_more ? replica : owner;
 }
 
 static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
@@ -376,6 +379,14 @@ static bool lost_keys_is_same_process(
         return seen->is_replica && has_same_replid;
     return has_same_replid || figures->second_offset <= 0 ||
            strcmp(seen->replid, figures->replid2) == 0;
+}
+
+/* Whether a replica was seen with the last copy, when this primary had already restarted. */
+static bool lost_keys_was_last_copy(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->is_replica && node->last_seen.slots > 0 && !node->last_seen.is_replica &&
+           strcmp(node->last_seen.run_id, node->run_id) == 0;
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
@@ -494,10 +505,10 @@ static enum lost_keys_result lost_keys_decide(
     const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
     if (seen == NULL || node->shard < 0)
         return LOST_KEYS_NONE;
-    bool has_rolled_back =
-        !lost_keys_is_same_process(seen, node) &&
-        (seen == &node->last_seen || node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
-        lost_keys_count_rolled_back(seen, node) > 0;
+    bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
+                           (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
+                               node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
+                           lost_keys_count_rolled_back(seen, node) > 0;
     if (!has_rolled_back && !lost_keys_are_missing(model, seen, node))
         return LOST_KEYS_NONE;
     return lost_keys_is_pending(model, seen, node) ? LOST_KEYS_MISSING : LOST_KEYS_LOST;
@@ -554,7 +565,10 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     bool may_have_moved =
         lost_keys_may_have_moved(model, node) && lost_keys_count_left(seen, node) > 0;
     /* Its history ends too early. Clients may still have caused a smaller difference. */
-    bool certain = !may_have_moved && lost_keys_shared_offset(seen, node) >= 0 &&
+    bool may_have_expired = /* their TTL may be a guess, see lost_keys_summarize */
+        seen->is_replica && 2 * lost_keys_count_left(seen, node) >= seen->keys - seen->expires;
+    bool certain = !may_have_moved && !may_have_expired &&
+                   lost_keys_shared_offset(seen, node) >= 0 &&
                    lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
     bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
@@ -565,12 +579,15 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                         : node->figures.keys >= seen->keys
                             ? ", unless they have been restored since"
                             : ", unless they had expired or been deleted";
+    char how[120] = "was restarted without them, and its replica has lost them since";
+    if (!lost_keys_was_last_copy(seen, node))
+        text_print(how, sizeof how, "%s without them within %s after they were last seen", cause,
+            format_duration(&age, unseen > 1000 ? unseen : 1000));
     *loss = lost_keys_event(&node->id, model->merged_wall, certain);
-    text_print(loss->text, sizeof loss->text,
-        "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
+    text_print(loss->text, sizeof loss->text, "%shas lost %s of %s%s: %s %s", shard,
         format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
         format_keys(&keys, seen->keys), certain ? "" : doubt, finding_node_name(model, index).text,
-        cause, format_duration(&age, unseen > 1000 ? unseen : 1000));
+        how);
     return LOST_KEYS_LOST;
 }
 

@@ -201,8 +201,8 @@ struct model_last_seen {
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
-    bool is_replica;            /* the slots are those of its primary, which was down */
-    bool had_surplus;           /* see model_has_surplus */
+    bool is_replica;  /* the slots are those of its primary, which was down or had lost data */
+    bool had_surplus; /* see model_has_surplus */
     enum model_saving saving;
 };
 

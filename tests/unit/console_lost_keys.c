@@ -448,6 +448,23 @@ Test(console_lost_keys, a_rollback_is_found_without_a_change_in_the_number_of_ke
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "the writes were seen only on the replica");
 }
 
+/* slotctl first ran when 7001 was empty already, and 7004 had not synchronized with it yet. */
+Test(console_lost_keys, the_end_of_a_last_copy_is_a_loss)
+{
+    struct model_event loss;
+    come_back_unseen("run_id:b\r\nmaster_replid:new\r\nrdb_last_load_keys_loaded:0", true);
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    primary->last_seen.wall++;
+    strcpy(primary->last_seen.run_id, "b");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "its replica has lost them since"), "%s", loss.text);
+    fake_cluster_say(model, 7004,
+        "role:slave\r\nmaster_link_status:down\r\n"
+        "master_link_down_since_seconds:70\r\nmaster_replid:old\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_update(model);
+    cr_expect_eq(lost_keys_find_slot_owner(model, fake_cluster_find(model, 7004)), primary);
+}
+
 Test(console_lost_keys, the_file_of_another_shard_does_not_count_as_loaded)
 {
     struct model_event loss;
