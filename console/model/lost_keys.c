@@ -59,6 +59,14 @@ struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, 
         .node = *primary };
 }
 
+/* Whether a replica was seen with the last copy, when this primary had already restarted. */
+static bool lost_keys_was_last_copy(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->is_replica && node->last_seen.slots > 0 && !node->last_seen.is_replica &&
+           strcmp(node->last_seen.run_id, node->run_id) == 0;
+}
+
 /* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
  * growing through failovers and restarts, except for restarts from an append-only file or without a replication backlog. */
 static int64_t lost_keys_count_rolled_back(
@@ -79,8 +87,10 @@ static bool lost_keys_find_rollback(const struct model *model, int primary,
     struct format size;
     if (bytes == 0)
         return false;
-    /* A replica doesn't know whether its primary had unsaved changes. */
-    bool certain = recovery_count_rolled_back(seen, node) > 0 &&
+    /* A replica doesn't know whether its primary had unsaved changes, and a last copy may have been
+     * restored. */
+    bool certain = !lost_keys_was_last_copy(seen, node) &&
+                   recovery_count_rolled_back(seen, node) > 0 &&
                    !(seen->is_replica && (bytes % RECOVERY_PING_BYTES == 0 || seen->expires > 0));
     *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text,
@@ -288,6 +298,18 @@ static bool lost_keys_has_answered(const struct model_node *node)
            node->run_id[0] != '\0' && node_id_is_set(&node->id);
 }
 
+/* A primary that has been running since long before the replica was cut off has lost nothing. In a
+ * partition, the replica notices that only after repl-timeout. */
+static bool lost_keys_is_last_copy(const struct model *model, int replica, int primary)
+{
+    enum { SLACK_SECONDS = 120 };
+    int64_t down_for = model->nodes[replica]->figures.link_down_for;
+    const struct model_figures *figures = &model->nodes[primary]->figures;
+    return recovery_is_last_copy(model, replica) &&
+           (down_for < 0 || figures->second_offset > 0 ||
+               figures->uptime <= down_for + SLACK_SECONDS);
+}
+
 const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -295,7 +317,7 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0)
         return node;
     if (!model_node_is_lost(model->nodes[primary]))
-        return recovery_is_last_copy(model, index) ? model->nodes[primary] : node;
+        return lost_keys_is_last_copy(model, index, primary) ? model->nodes[primary] : node;
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
@@ -322,7 +344,7 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
     if (own.average_ttl <= 0)
         own.average_ttl = primary.average_ttl > 0 ? primary.average_ttl : GUESSED_TTL_MS;
     if (own.unsaved_changes <= 0)
-        own.unsaved_changes = primary.unsaved_changes > 0 ||
+        own.unsaved_changes = !model_node_is_lost(owner) || primary.unsaved_changes > 0 ||
                               lost_keys_has_later_writes(&own, &primary) ||
                               (node->last_seen.is_replica && node->last_seen.unsaved_changes > 0);
     return own;
@@ -358,8 +380,8 @@ static const struct model_last_seen *lost_keys_find_last_seen(
                                  *replica = lost_keys_find_in_role(model, primary, true);
     if (owner == NULL || replica == NULL)
         return owner != NULL ? owner : replica;
-    bool has_more =
-        lost_keys_has_later_writes(replica, owner) || strcmp(replica->replid, owner->replid) != 0;
+    bool has_more = lost_keys_has_later_writes(replica, owner) ||
+                    (owner == &primary->last_seen && strcmp(replica->replid, owner->replid) != 0);
     return replica->wall >= owner->wall && has_more ? replica : owner;
 }
 
@@ -379,14 +401,6 @@ static bool lost_keys_is_same_process(
         return seen->is_replica && has_same_replid;
     return has_same_replid || figures->second_offset <= 0 ||
            strcmp(seen->replid, figures->replid2) == 0;
-}
-
-/* Whether a replica was seen with the last copy, when this primary had already restarted. */
-static bool lost_keys_was_last_copy(
-    const struct model_last_seen *seen, const struct model_node *node)
-{
-    return seen->is_replica && node->last_seen.slots > 0 && !node->last_seen.is_replica &&
-           strcmp(node->last_seen.run_id, node->run_id) == 0;
 }
 
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
@@ -536,6 +550,14 @@ static bool lost_keys_is_awaited(const struct model *model, int index)
     return false;
 }
 
+bool lost_keys_is_refilled(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int replica = recovery_find_last_copy(model, index);
+    return replica != MODEL_NOBODY && lost_keys_is_last_copy(model, replica, index) &&
+           node->figures.keys > node->last_seen.keys && recovery_started_empty(node);
+}
+
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
@@ -579,7 +601,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                         : node->figures.keys >= seen->keys
                             ? ", unless they have been restored since"
                             : ", unless they had expired or been deleted";
-    char how[120] = "was restarted without them, and its replica has lost them since";
+    char how[120] = "was restarted without them, and no replica that answers still has them";
     if (!lost_keys_was_last_copy(seen, node))
         text_print(how, sizeof how, "%s without them within %s after they were last seen", cause,
             format_duration(&age, unseen > 1000 ? unseen : 1000));

@@ -79,7 +79,9 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     struct model_last_seen now = lost_keys_summarize(model, index);
     enum model_saving saving = model_node_saving(node);
     bool has_surplus = model_has_surplus(model, node) || model_had_surplus(model, node);
-    if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
+    /* A last copy counts only if it was seen as recently as its primary. */
+    bool is_last_copy = owner != node && !model_node_is_lost(owner);
+    if (!is_last_copy && strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
         seen->saved_at == figures->saved_at && seen->had_surplus == has_surplus &&
         strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
@@ -365,7 +367,9 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
         model->nodes[i]->has_pending_loss = result == LOST_KEYS_MISSING;
-        if (!lost_keys_must_wait(result) && !is_deferred) /* it is found again after a dismissal */
+        bool must_wait = lost_keys_must_wait(result) &&
+                         !(result == LOST_KEYS_MISSING && lost_keys_is_refilled(model, i));
+        if (!must_wait && !is_deferred) /* it is found again after a dismissal */
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);

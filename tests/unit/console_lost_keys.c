@@ -457,12 +457,32 @@ Test(console_lost_keys, the_end_of_a_last_copy_is_a_loss)
     primary->last_seen.wall++;
     strcpy(primary->last_seen.run_id, "b");
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(strstr(loss.text, "its replica has lost them since"), "%s", loss.text);
+    cr_expect_not_null(strstr(loss.text, "no replica that answers"), "%s", loss.text);
     fake_cluster_say(model, 7004,
         "role:slave\r\nmaster_link_status:down\r\n"
         "master_link_down_since_seconds:70\r\nmaster_replid:old\r\ndb0:keys=5461,expires=0\r\n");
     fake_cluster_update(model);
     cr_expect_eq(lost_keys_find_slot_owner(model, fake_cluster_find(model, 7004)), primary);
+    cr_expect_gt(lost_keys_summarize(model, fake_cluster_find(model, 7004)).unsaved_changes, 0);
+    primary->figures.keys = 10;
+    cr_expect(lost_keys_is_refilled(model, fake_cluster_find(model, 7001)));
+    primary->figures.uptime = 100000;
+    cr_expect_neq(lost_keys_find_slot_owner(model, fake_cluster_find(model, 7004)), primary,
+        "without a restart, clients have deleted the keys");
+}
+
+Test(console_lost_keys, the_election_of_a_last_copy_loses_the_new_keys_of_its_primary)
+{
+    struct model_event loss;
+    take_over(
+        "run_id:b\r\nmaster_replid2:older\r\nsecond_repl_offset:51\r\ndb0:keys=300,expires=0");
+    struct model_last_seen *seen = &model->nodes[fake_cluster_find(model, 7001)]->last_seen;
+    *seen = model->nodes[fake_cluster_find(model, 7004)]->last_seen;
+    seen->is_replica = true;
+    seen->keys = 300;
+    strcpy(seen->run_id, "b");
+    strcpy(seen->replid, "older");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
 }
 
 Test(console_lost_keys, the_file_of_another_shard_does_not_count_as_loaded)
