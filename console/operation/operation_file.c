@@ -370,8 +370,8 @@ enum operation_file_result operation_file_create(
         unsigned number = entries.highest + 1;
         if (!operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
-        else if (operation_file_write(folder, number, about,
-                     operation_file_inherit(&entries, about), file, error))
+        else if (operation_file_write(
+                     folder, number, about, operation_file_inherit(&entries, about), file, error))
             result = OPERATION_FILE_OPEN;
         if (result == OPERATION_FILE_OPEN)
             operation_file_clean(folder, &entries, about);
@@ -418,6 +418,9 @@ enum operation_file_result operation_file_take(
         json_decref(entry.about);
         json_decref(entry.state);
         result = OPERATION_FILE_OPEN;
+    } else if (folder >= 0 && fd < 0 && errno != ENOENT) {
+        error_set(error, "can't open the file of operation %u in slotctl's state directory: %s",
+            number, strerror(errno));
     } else if (folder >= 0) {
         error_set(error, "there is no interrupted operation %u", number);
     }
