@@ -404,9 +404,9 @@ static void findings_find_uncounted_move(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
         "slotctl can't tell yet whether an earlier slot move has lost keys");
     finding->once = true;
-    finding_advise(finding,
-        "wait for running migrations, repair the other findings, and allow CLUSTER "
-        "COUNTKEYSINSLOT; then run slotctl check again");
+    finding_advise(finding, "wait for running migrations, repair the other findings, allow CLUSTER "
+                            "COUNTKEYSINSLOT, and make sure that slotctl can write to its state "
+                            "directory; then run slotctl check again");
 }
 
 const struct finding_row findings_of_hidden_keys[] = {

@@ -58,7 +58,7 @@ struct move_record_file *move_record_create(struct move_record *record)
     file->fd = mkostemp(file->path, O_CLOEXEC);
     record->format = FORMAT;
     if (file->fd >= 0 && flock(file->fd, LOCK_EX | LOCK_NB) == 0 &&
-        move_record_write(file, record, 0, sizeof *record))
+        move_record_write(file, record, 0, sizeof *record) && fdatasync(file->fd) == 0)
         return file;
     move_record_close(file, true);
     return NULL;

@@ -180,6 +180,7 @@ struct move_count {
     unsigned waiting;       /* for answers */
     bool are_lost;          /* their absence is unexplained, or the target evicted unexpectedly */
     bool evictions_pending; /* those of the target can be counted, and aren't reported yet */
+    void (*on_judged)(struct operation *operation);
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
 };
 
@@ -418,13 +419,16 @@ void step_count_begin(struct operation *operation);
 void step_count_listed(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
-void step_count_set(struct move_count *count, unsigned slot, int64_t keys);
+void step_count_set(struct operation *operation, unsigned slot, int64_t keys);
 /* The target has taken the slot in an atomic migration, and has this many keys in it. */
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys);
 /* Whether the next slots have to wait until missing keys are explained. If so, step_move_begin is
  * called later. */
 bool step_count_must_wait(struct operation *operation);
-/* Compares both, when all slots have moved. False: it isn't done yet, and calls step_move_begin
+/* Compares the slots that have moved so far, and calls `next`, perhaps before it returns. If keys may
+ * be lost, it sets count.are_lost, and the step fails. No slot but last.slot may be open. */
+void step_count_compare(struct operation *operation, void (*next)(struct operation *operation));
+/* Does so when all slots have moved. False: it isn't done yet, and calls step_move_begin
  * later. If keys are lost, the step fails. */
 bool step_count_is_done(struct operation *operation);
 /* For a part that has failed or was cancelled: asks its target for the keys that it has evicted,

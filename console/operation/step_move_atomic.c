@@ -95,7 +95,7 @@ static void step_atomic_fail(struct operation *operation, bool target_answers)
         move->method.commands = MIGRATION_NONE;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             if (slot_set_has(&atomic->batch, slot))
-                step_count_set(&move->count, slot, 0);
+                step_count_set(operation, slot, 0);
     } else {
         bool was_closed = target_answers && strstr(atomic->reason, "Connection lost to target.");
         text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s%s",
@@ -436,7 +436,7 @@ static void step_atomic_note_keys(struct operation *operation, unsigned slot, in
         atomic->size -= atomic->size > 1;
     } else if (keys >= 0) {
         atomic->keys += keys;
-        step_count_set(&operation->move->count, slot, keys);
+        step_count_set(operation, slot, keys);
     }
 }
 

@@ -396,7 +396,7 @@ static void step_check_on_streams(
         if (slot_set_has(&move->atomic.batch, slot)) {
             slot_set_add(&move->with_streams, slot);
             slot_set_remove(&move->atomic.batch, slot);
-            step_count_set(&move->count, slot, 0);
+            step_count_set(operation, slot, 0);
         }
     }
     step_move_repeat_name(operation);

@@ -30,12 +30,15 @@ static int step_count_node(const struct step_move *move, enum move_end end)
     return end == MOVE_SOURCE ? move->source : move->target;
 }
 
-static void step_count_save(struct move_count *count, unsigned slot, uint32_t keys)
+static void step_count_save(struct operation *operation, unsigned slot, uint32_t keys)
 {
+    struct move_count *count = &operation->move->count;
     if (count->record.keys[slot] == keys)
         return;
-    if (!count->has_keys)
-        count->file = move_record_create(&count->record);
+    if (!count->has_keys && (count->file = move_record_create(&count->record)) == NULL)
+        step_log(operation,
+            "warning: slotctl can't write to its state directory, so it can't compare the keys if "
+            "this move is interrupted");
     count->has_keys = true;
     count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);
@@ -67,7 +70,7 @@ static void step_count_raise(struct moving_slot *slot, int64_t keys)
 {
     struct move_count *count = &slot->operation->move->count;
     if (keys < INT32_MAX && keys > count->record.keys[slot->number])
-        step_count_save(count, slot->number, (uint32_t)keys);
+        step_count_save(slot->operation, slot->number, (uint32_t)keys);
 }
 
 static void step_count_on_left(
@@ -91,10 +94,10 @@ void step_count_listed(struct moving_slot *slot, size_t keys)
             step_count_write_request(argv, slot->text, all));
 }
 
-void step_count_set(struct move_count *count, unsigned slot, int64_t keys)
+void step_count_set(struct operation *operation, unsigned slot, int64_t keys)
 {
-    step_count_save(count, slot, (uint32_t)keys);
-    count->all_databases |= keys > 0;
+    step_count_save(operation, slot, (uint32_t)keys);
+    operation->move->count.all_databases |= keys > 0;
 }
 
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
@@ -105,61 +108,78 @@ void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
 
 /* --- the verdict --- */
 
-static void step_count_report_evictions(struct operation *operation, int64_t evicted)
+static void step_count_fail(struct step_move *move, const char *text)
 {
-    struct step_move *move = operation->move;
-    struct format keys;
-    if (evicted <= 0 || move->failing)
-        return;
-    const char *target = step_node_name(operation, move->target);
-    move->count.evictions_pending = false;
-    operation->whole->keys_evicted += evicted;
-    format_keys(&keys, evicted);
-    if (plan_accepts_eviction(&operation->plan)) {
-        step_log(operation, "%s evicted %s during the move", target, keys.text);
-        return;
-    }
-    text_print(move->failure, sizeof move->failure,
-        "%s reached its maxmemory and evicted %s during the move; evicted keys are lost", target,
-        keys.text);
+    text_print(move->failure, sizeof move->failure, "%s", text);
     move->failing = move->count.are_lost = true;
     move->failed_at = move->target;
 }
 
-/* Between two batches, only a loss is reported. */
+static bool step_count_save_loss(struct operation *operation, bool is_certain, const char *text)
+{
+    return last_seen_save_move_loss(operation->options.model,
+        &operation->move->count.record.ids[MOVE_SOURCE], is_certain, text);
+}
+
+static void step_count_report_evictions(
+    struct operation *operation, const int64_t evicted[MOVE_ENDS])
+{
+    struct move_count *count = &operation->move->count;
+    struct format keys;
+    struct error text;
+    count->evictions_pending &= evicted[MOVE_TARGET] == 0;
+    operation->whole->keys_evicted += evicted[MOVE_TARGET];
+    for (int end = 0; end < MOVE_ENDS; end++) {
+        const char *name = count->record.names[end];
+        if (evicted[end] == 0)
+            continue;
+        format_keys(&keys, evicted[end]);
+        if (end == MOVE_SOURCE || count->record.may_evict) {
+            step_log(operation, "%s evicted %s during the move", name, keys.text);
+            continue;
+        }
+        error_set(&text,
+            "%s reached its maxmemory and evicted %s during the move; evicted keys are lost", name,
+            keys.text);
+        step_count_fail(operation->move, text.text);
+        step_count_save_loss(operation, true, text.text);
+    }
+}
+
+static void step_count_end(struct operation *operation, const struct move_shortfall *shortfall)
+{
+    struct move_count *count = &operation->move->count;
+    struct error text;
+    enum move_verdict verdict = move_record_judge(&count->record, shortfall, &text);
+    /* A replica or a new owner may have the keys; the recount looks there. */
+    bool is_settled = !count->is_given_up && !shortfall->has_restarted && !shortfall->is_disowned;
+    if (verdict == MOVE_EXPLAINED)
+        step_log(operation, "%s", text.text);
+    if (verdict >= MOVE_MAYBE_LOST) {
+        step_count_fail(operation->move, text.text);
+        is_settled = is_settled && step_count_save_loss(operation, verdict == MOVE_LOST, text.text);
+    } else if (shortfall->has_restarted && !count->begun) {
+        step_count_fail(operation->move, "the move has stopped, because its target has restarted");
+    }
+    step_count_report_evictions(operation, shortfall->evicted);
+    move_record_close(count->file, is_settled);
+    count->file = NULL;
+    count->done = true;
+}
+
+/* While slots are left, only a reason to stop is reported. */
 static void step_count_judge(struct operation *operation)
 {
-    struct step_move *move = operation->move;
-    struct move_count *count = &move->count;
+    struct move_count *count = &operation->move->count;
     struct move_shortfall shortfall = count->shortfall;
-    struct error text;
-    struct format keys;
     for (int end = 0; end < MOVE_ENDS; end++)
         move_record_add_stats(&count->record, end, &count->now[end], &shortfall);
-    enum move_verdict verdict = move_record_judge(&count->record, &shortfall, &text);
-    bool are_lost = verdict >= MOVE_MAYBE_LOST, is_settled = !count->is_given_up;
+    if (count->begun || shortfall.has_restarted ||
+        (shortfall.evicted[MOVE_TARGET] > 0 && !count->record.may_evict) ||
+        move_record_judge(&count->record, &shortfall, NULL) >= MOVE_MAYBE_LOST)
+        step_count_end(operation, &shortfall);
     count->needs_verdict = false;
-    count->done = count->begun || are_lost;
-    if (count->done) {
-        if (verdict == MOVE_EXPLAINED)
-            step_log(operation, "%s", text.text);
-        if (shortfall.evicted[MOVE_SOURCE] > 0)
-            step_log(operation, "%s evicted %s during the move", count->record.names[MOVE_SOURCE],
-                format_keys(&keys, shortfall.evicted[MOVE_SOURCE]));
-        step_count_report_evictions(operation, shortfall.evicted[MOVE_TARGET]);
-        if (are_lost && !count->are_lost) {
-            text_print(move->failure, sizeof move->failure, "%s", text.text);
-            move->failing = count->are_lost = true;
-            move->failed_at = move->target;
-            /* A replica or a new owner may have the keys; the recount looks there. */
-            is_settled = !shortfall.has_restarted && !shortfall.is_disowned &&
-                         last_seen_save_move_loss(operation->options.model,
-                             &count->record.ids[MOVE_SOURCE], verdict == MOVE_LOST, text.text);
-        }
-        move_record_close(count->file, is_settled);
-        count->file = NULL;
-    }
-    step_move_begin(operation);
+    count->on_judged(operation);
 }
 
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id)
@@ -227,6 +247,7 @@ bool step_count_must_wait(struct operation *operation)
     struct move_count *count = &operation->move->count;
     if (!count->needs_verdict || slot_set_is_empty(&operation->move->left))
         return false;
+    count->on_judged = step_move_begin;
     if (count->waiting == 0)
         step_count_ask_info(operation, true);
     return true;
@@ -317,7 +338,8 @@ static void step_count_ask(struct operation *operation)
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
          count->next++) {
         char number[8];
-        if (count->record.keys[count->next] == 0)
+        if (count->record.keys[count->next] == 0 || slot_set_has(&move->left, count->next) ||
+            (move->last.slot != NULL && move->last.slot->number == count->next))
             continue;
         snprintf(number, sizeof number, "%u", count->next);
         struct bytes argv[5];
@@ -335,6 +357,20 @@ static void step_count_ask(struct operation *operation)
         step_count_ask_info(operation, true);
 }
 
+void step_count_compare(struct operation *operation, void (*next)(struct operation *operation))
+{
+    struct move_count *count = &operation->move->count;
+    if (!count->has_keys || count->done) {
+        next(operation);
+        return;
+    }
+    count->on_judged = next;
+    count->shortfall = (struct move_shortfall){ 0 };
+    count->is_given_up = false;
+    count->next = 0;
+    step_count_ask(operation);
+}
+
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
@@ -342,8 +378,7 @@ bool step_count_is_done(struct operation *operation)
         return true;
     if (!count->begun) {
         count->begun = true;
-        count->shortfall = (struct move_shortfall){ 0 };
-        step_count_ask(operation);
+        step_count_compare(operation, step_move_begin);
     }
     return false;
 }

@@ -1,7 +1,8 @@
 /* A primary that loses its last slot becomes a replica, and deletes the keys that it has in the slots
  * of others. It may have received some since the step began: the step may have waited for another
  * move, been paused, or simply been slow. So the guard decides again immediately before the last
- * slot of the step leaves, if that can empty the source (see guard_may_empty).
+ * slot of the step leaves, if that can empty the source (see guard_may_empty). The keys that have
+ * moved are compared first, because the files of the source may have the last copy of lost ones.
  *
  * With MIGRATE, that slot moves alone. It is checked before it is opened, and again before it gets
  * its new owner. In an atomic move, the last batch is checked. */
@@ -33,6 +34,14 @@ static void step_last_on_decided(struct operation *operation, const char *refusa
         step_move_slot_failed(slot, move->source, "the move", refusal);
 }
 
+static void step_last_on_compared(struct operation *operation)
+{
+    if (operation->move->count.are_lost)
+        step_last_on_decided(operation, "keys may be lost");
+    else
+        step_guard_repeat(operation, step_last_on_decided);
+}
+
 /* guard_may_empty for the source's own view, which is newer than the model. */
 static bool step_last_may_empty(const struct operation *operation, const struct model_view *view)
 {
@@ -55,7 +64,7 @@ static void step_last_on_nodes(
         model_view_free(&view);
     }
     if (may_empty)
-        step_guard_repeat(operation, step_last_on_decided);
+        step_count_compare(operation, step_last_on_compared);
     else
         step_last_on_decided(operation, NULL);
 }

@@ -40,9 +40,8 @@ static void finish_move(void)
 }
 
 /* Suspends slotctl when slot 0 has moved, and slot 50 is open. */
-static void suspend_move(void)
+static void suspend_move(struct cluster *cluster)
 {
-    struct cluster *cluster = start_cluster("redis-server");
     node_expect(target, "OK", "SAVE");
     start_move(slotctl_add_ballast(cluster, 50));
     wait_until(
@@ -72,7 +71,7 @@ static const char both_lost[] = "keys of slots 0,50 are lost";
 
 Test(move_counts, a_cancelled_move_reports_a_loss, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     lose_moved_keys();
     kill(pid, SIGINT);
     finish_move();
@@ -82,7 +81,7 @@ Test(move_counts, a_cancelled_move_reports_a_loss, LONG_TEST)
 
 Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     lose_moved_keys();
     node_expect(source, "OK", "ACL SETUSER default -migrate");
     finish_move();
@@ -90,9 +89,26 @@ Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
         slotctl_printed("MIGRATE failed") && slotctl_printed(both_lost), "%s", slotctl_output);
 }
 
+/* As a replica, the source would replace the files that may still have the lost keys. */
+Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster("redis-server");
+    source = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, source);
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-99", port, node_port(source)), 0,
+        "%s", slotctl_output);
+    cluster_wait_ok(cluster, 30000);
+    suspend_move(cluster);
+    lose_moved_keys();
+    finish_move();
+    cr_expect(
+        slotctl_printed(both_lost) && slotctl_printed("99 of 100 slots"), "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
 Test(move_counts, resume_reports_the_loss_of_a_killed_move)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     kill(pid, SIGKILL);
     finish_move();
     lose_moved_keys();
@@ -102,7 +118,7 @@ Test(move_counts, resume_reports_the_loss_of_a_killed_move)
 /* The keys of the first attempt must not make up for those that the second one loses. */
 Test(move_counts, a_loss_in_a_resumed_slot_is_found, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     kill(pid, SIGKILL);
     finish_move();
     node_expect(target, "OK", "SAVE");
@@ -119,7 +135,7 @@ Test(move_counts, a_loss_in_a_resumed_slot_is_found, LONG_TEST)
 /* The keys that redis-cli moves must not make up for the lost ones. */
 Test(move_counts, a_loss_is_found_after_another_tool_has_closed_the_slot, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     kill(pid, SIGKILL);
     finish_move();
     lose_moved_keys();
@@ -160,7 +176,7 @@ Test(move_counts, a_loss_is_found_after_a_failover_of_the_source, CASE_TEST)
 
 Test(move_counts, watch_reports_the_loss_of_a_killed_move, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     lose_moved_keys();
     const char *log = scratch_path("watch.out");
     pid_t watch = slotctl_start(log, scratch_printf("-p %d watch", port));
@@ -173,7 +189,7 @@ Test(move_counts, watch_reports_the_loss_of_a_killed_move, LONG_TEST)
 
 Test(move_counts, deleted_and_misplaced_keys_are_no_loss, LONG_TEST)
 {
-    suspend_move();
+    suspend_move(start_cluster("redis-server"));
     kill(pid, SIGKILL);
     finish_move();
     node_expect(target, "*", "GETDEL {06S}1");
