@@ -68,7 +68,8 @@ static bool lost_keys_was_last_copy(
 }
 
 /* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
- * growing through failovers and restarts, except for restarts from an append-only file or without a replication backlog. */
+ * growing through failovers and restarts, except for restarts from an append-only file or without
+ * a replication backlog. */
 static int64_t lost_keys_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -380,8 +381,10 @@ static const struct model_last_seen *lost_keys_find_last_seen(
                                  *replica = lost_keys_find_in_role(model, primary, true);
     if (owner == NULL || replica == NULL)
         return owner != NULL ? owner : replica;
+    /* A primary that has kept running has lost nothing, but a last copy may have. */
     bool has_more = lost_keys_has_later_writes(replica, owner) ||
-                    (owner == &primary->last_seen && strcmp(replica->replid, owner->replid) != 0);
+                    (strcmp(owner->run_id, primary->run_id) == 0 &&
+                        strcmp(replica->replid, owner->replid) != 0);
     return replica->wall >= owner->wall && has_more ? replica : owner;
 }
 
@@ -555,7 +558,9 @@ bool lost_keys_is_refilled(const struct model *model, int index)
     const struct model_node *node = model->nodes[index];
     int replica = recovery_find_last_copy(model, index);
     return replica != MODEL_NOBODY && lost_keys_is_last_copy(model, replica, index) &&
-           node->figures.keys > node->last_seen.keys && recovery_started_empty(node);
+           node->figures.keys > node->last_seen.keys && recovery_started_empty(node) &&
+           (strcmp(node->run_id, node->last_seen.run_id) == 0 ||
+               model->nodes[replica]->figures.keys >= node->last_seen.keys);
 }
 
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,

@@ -45,7 +45,7 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* Whether a primary that has restarted empty has more new keys than it was last seen with, while a
- * replica stands in for the old ones. Either set may be lost next, so both have to be saved. */
+ * replica has all the old ones. Either set may be lost next, so both have to be saved. */
 bool lost_keys_is_refilled(const struct model *model, int index);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);

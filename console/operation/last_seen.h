@@ -18,7 +18,8 @@ enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that k
  * in either case. Writes the file only if it is out of date. False: it can't be written, so nothing
  * is remembered. */
 bool last_seen_update(struct model *model, bool reports);
-/* The same, with reports, and adds a loss in a slot move. False also if the list is full. */
+/* Adds a loss in a move from this source, and then works like last_seen_update with `reports`.
+ * False: it wasn't saved, because the file can't be written or the list of losses is full. */
 bool last_seen_save_move_loss(
     struct model *model, const struct node_id *source, bool is_certain, const char *text);
 /* How many keys without an expiry the former members of the cluster had when they were last seen

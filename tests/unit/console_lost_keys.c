@@ -471,6 +471,24 @@ Test(console_lost_keys, the_end_of_a_last_copy_is_a_loss)
         "without a restart, clients have deleted the keys");
 }
 
+Test(console_lost_keys, a_small_last_copy_does_not_hide_the_loss_of_its_primary)
+{
+    struct model_event loss;
+    struct model_node *primary = come_back(
+        "run_id:b\r\nmaster_replid:new\r\nrdb_last_load_keys_loaded:0\r\ndb0:keys=9000,expires=0");
+    struct model_last_seen *copy = &model->nodes[fake_cluster_find(model, 7004)]->last_seen;
+    *copy = primary->last_seen;
+    copy->is_replica = true;
+    copy->keys = 300;
+    strcpy(copy->replid, "older");
+    fake_cluster_say(model, 7004,
+        "role:slave\r\nmaster_link_status:down\r\nmaster_replid:older\r\n"
+        "master_link_down_since_seconds:70\r\ndb0:keys=300,expires=0\r\n");
+    cr_expect_not(lost_keys_is_refilled(model, fake_cluster_find(model, 7001)));
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "5,461 of 5,461"), "%s", loss.text);
+}
+
 Test(console_lost_keys, the_election_of_a_last_copy_loses_the_new_keys_of_its_primary)
 {
     struct model_event loss;
