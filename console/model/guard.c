@@ -21,8 +21,7 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
     const struct model_node *node = model->nodes[index];
     bool is_suspect =
         node->has_pending_loss || recovery_find_last_copy(model, index) != MODEL_NOBODY;
-    if (node->has_sent_lost_keys && finding_has_figures(node) &&
-        model_node_saving(node) != MODEL_SAVES_NOTHING)
+    if (node->has_sent_lost_keys && finding_has_figures(node))
         return error_set(error,
             "keys are missing after a slot move, and the files of %s may still have them. This "
             "operation could overwrite these files. Copy the RDB and append-only files of each "

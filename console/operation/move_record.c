@@ -147,7 +147,8 @@ enum move_verdict move_record_judge(
                 ? "keys were evicted during the move, and others may have expired or been deleted"
                 : "keys expired or were deleted by clients during the move");
         return MOVE_EXPLAINED;
-    } else if (shortfall->evicted[MOVE_TARGET] > 0 && !record->may_evict) {
+    } else if (!record->may_evict &&
+               move_record_is_explained(shortfall, evicted + shortfall->evicted[MOVE_TARGET])) {
         error_set(text,
             "%s has reached its maxmemory and evicted keys since the move from %s began", target,
             source);

@@ -153,13 +153,18 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     enum move_verdict verdict = move_record_judge(&count->record, shortfall, &text);
     /* A replica or a new owner may have the keys; the recount looks there. */
     bool is_settled = !count->is_given_up && !shortfall->has_restarted && !shortfall->is_disowned;
-    if (verdict == MOVE_EXPLAINED)
+    /* A failure because of evictions replaces this text in the result. */
+    if (verdict == MOVE_EXPLAINED ||
+        (verdict != MOVE_COMPLETE && shortfall->evicted[MOVE_TARGET] > 0))
         step_log(operation, "%s", text.text);
     if (verdict >= MOVE_MAYBE_LOST) {
         step_count_fail(operation->move, text.text);
         is_settled = is_settled && step_count_save_loss(operation, verdict == MOVE_LOST, text.text);
     } else if (shortfall->has_restarted && !count->begun) {
         step_count_fail(operation->move, "the move has stopped, because its target has restarted");
+    } else if (operation->plan.nodes[operation->move->source].slots_after == 0 &&
+               operation->whole->slots_done < operation->whole->slots_total) {
+        is_settled = false; /* the target may still fail before the source is emptied */
     }
     step_count_report_evictions(operation, shortfall->evicted);
     move_record_close(count->file, is_settled);

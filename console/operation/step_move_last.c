@@ -9,7 +9,9 @@
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/guard.h"
+#include "console/model/model.h"
 #include "console/model/view.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/step_move.h"
 
 enum { FRESH_MS = 100 }; /* how long a decision is valid; shorter than any wait for another move */
@@ -34,12 +36,47 @@ static void step_last_on_decided(struct operation *operation, const char *refusa
         step_move_slot_failed(slot, move->source, "the move", refusal);
 }
 
+/* Whether a node that has received keys from the source is down or has restarted. The targets of an
+ * interrupted run aren't in the plan. */
+static bool step_last_has_lost_target(const struct operation *operation)
+{
+    const struct plan *plan = &operation->plan;
+    const struct model *model = operation->options.model;
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind != PLAN_MOVE || step->peer != operation->move->source ||
+            step->node == operation->move->target)
+            continue;
+        const struct model_node *node = step_node_in_model(operation, step->node);
+        if (node == NULL || model_node_is_lost(node) ||
+            plan_node_has_restarted(&plan->nodes[step->node], bytes_of(node->run_id)))
+            return true;
+    }
+    return model->has_uncounted_move && model->served < model->covered;
+}
+
+static void step_last_on_guarded(struct operation *operation, const char *refusal)
+{
+    const struct plan_node *source = &operation->plan.nodes[operation->move->source];
+    struct error error;
+    if (refusal == NULL && source->slots_after == 0 && step_last_has_lost_target(operation)) {
+        error_set(&error,
+            "%s was not emptied, because a primary is down or has restarted, and may have lost "
+            "moved keys. Copy the files of %s, and run slotctl check",
+            source->name, source->name);
+        refusal = error.text;
+    }
+    step_last_on_decided(operation, refusal);
+}
+
 static void step_last_on_compared(struct operation *operation)
 {
-    if (operation->move->count.are_lost)
+    if (operation->move->count.are_lost) {
         step_last_on_decided(operation, "keys may be lost");
-    else
-        step_guard_repeat(operation, step_last_on_decided);
+        return;
+    }
+    last_seen_update(operation->options.model, false); /* another slotctl may have found a loss */
+    step_guard_repeat(operation, step_last_on_guarded);
 }
 
 /* guard_may_empty for the source's own view, which is newer than the model. */

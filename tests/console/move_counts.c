@@ -106,6 +106,28 @@ Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST
     cr_expect(node_has_role(source, "master"));
 }
 
+Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-require-full-coverage no\n");
+    source = cluster->nodes[0];
+    port = node_port(source);
+    cluster_fill(cluster, "key:", 9000);
+    pid = slotctl_start(scratch_path("move.out"),
+        scratch_printf(
+            "-p %d --move-method atomic --rate 500 --yes rebalance --weight %d=0", port, port));
+    wait_until(60000, node_integer(source, "DBSIZE") < 1300);
+    kill(pid, SIGSTOP);
+    target = cluster->nodes[node_integer(cluster->nodes[1], "DBSIZE") > 4300 ? 1 : 2];
+    node_kill(target);
+    finish_move();
+    cr_expect(slotctl_printed("was not emptied"), "%s", slotctl_output);
+    node_restart(target);
+    cluster_wait_ok(cluster, 30000);
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("could overwrite"),
+        "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
 Test(move_counts, resume_reports_the_loss_of_a_killed_move)
 {
     suspend_move(start_cluster("redis-server"));
