@@ -238,7 +238,7 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
     cli_remember_losses(cli);
     move_recount_run(model);
     if (model->has_uncounted_move)
-        cli_announce(cli, "some of the moved keys can't be counted yet; slotctl check tries again");
+        cli_announce(cli, "some of the moved keys can't be counted yet; run slotctl check later");
     if (model->move_loss[0] == '\0' || strcmp(model->move_loss, known) == 0 ||
         strstr(cli->error, model->move_loss) != NULL)
         return code;

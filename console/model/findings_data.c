@@ -35,8 +35,7 @@ static void findings_find_lost_keys(
             "%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
             "append-only and dump.rdb.replaced-* files on the %s. "
             "slotctl restore FILE --missing restores keys from an RDB file; --replace also "
-            "restores "
-            "their values, but undoes later changes. To remove this "
+            "restores their values, but undoes later changes. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "",
             loss->is_of_move ? "nodes of both shards" : "shard's current and former nodes");

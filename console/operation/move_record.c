@@ -155,8 +155,7 @@ enum move_verdict move_record_judge(
     } else if (shortfall->is_unknown) {
         error_set(text,
             "fewer keys were found than %s was moving to %s, and slotctl can't tell whether the "
-            "others "
-            "have expired or been deleted",
+            "others have expired or been deleted",
             source, target);
     } else {
         error_set(text,

@@ -118,12 +118,6 @@ static bool move_recount_is_possible(const struct move_recount *recount)
     return true;
 }
 
-static bool move_recount_owns_shortfall(const struct move_recount *recount, int node)
-{
-    return node != MODEL_NOBODY &&
-           slot_set_overlaps(&recount->model->nodes[node]->slots, &recount->shortfall.slots);
-}
-
 /* Whether the node is a primary that can have some of the missing keys. */
 static bool move_recount_is_involved(const struct move_recount *recount, int index)
 {
@@ -268,7 +262,8 @@ static void move_recount_ask_stats(struct move_recount *recount)
         bool is_end = recount->asked < MOVE_ENDS;
         int node = is_end ? move_recount_find(recount, recount->asked) : recount->asked - MOVE_ENDS;
         if (!is_end &&
-            (node == target || node == source || !move_recount_owns_shortfall(recount, node)))
+            (node == target || node == source ||
+                !slot_set_overlaps(&model->nodes[node]->slots, &recount->shortfall.slots)))
             continue;
         if (node == MODEL_NOBODY || model_node_is_lost(model->nodes[node])) {
             recount->shortfall.is_unknown = true;

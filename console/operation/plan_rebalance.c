@@ -32,7 +32,7 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
         }
         if (model->slots[s].denied) {
             return error_set(error,
-                "no node claims slot %u. Unless another program is just moving it, its keys may be "
+                "no node claims slot %u. Unless another program is moving it now, its keys may be "
                 "lost: run slotctl check",
                 s);
         }

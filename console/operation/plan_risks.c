@@ -348,7 +348,7 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
         restarted != MODEL_NOBODY || lacks_arrivals || model->move_loss[0] != '\0';
     if (model->move_loss[0] != '\0')
         plan_note(plan,
-            "warning: from an earlier move, %s. See slotctl check; --dismiss removes this warning",
+            "warning: after an earlier move, %s. See slotctl check; --dismiss removes this warning",
             model->move_loss);
     if (restarted != MODEL_NOBODY)
         plan_note(plan,

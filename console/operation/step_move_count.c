@@ -1,6 +1,6 @@
-/* Counts the keys that the source has in each slot, and those that the target has at the end. If keys are lost
- * (move_record.c), the operation doesn't succeed. An atomic move is also judged after each batch
- * that lacks keys, because whatever has lost them would lose those of the next batch, too. A move
+/* Counts the keys that the source has in each slot, and those that the target has at the end. If
+ * keys are lost (move_record.c), the operation fails. An atomic move is also checked after each
+ * batch with missing keys, because the same cause could lose those of the next batch. A move
  * that ends early leaves the comparison to move_recount.c.
  *
  * A target that evicts may drop keys of any slot, so its evicted_keys is compared even if all keys
@@ -161,7 +161,7 @@ static void step_count_end(struct operation *operation, const struct move_shortf
         step_count_fail(operation->move, text.text);
         is_settled = is_settled && step_count_save_loss(operation, verdict == MOVE_LOST, text.text);
     } else if (shortfall->has_restarted && !count->begun) {
-        step_count_fail(operation->move, "the move has stopped, because its target has restarted");
+        step_count_fail(operation->move, "the move was stopped because its target restarted");
     } else if (operation->plan.nodes[operation->move->source].slots_after == 0 &&
                operation->whole->slots_done < operation->whole->slots_total) {
         is_settled = false; /* the target may still fail before the source is emptied */
