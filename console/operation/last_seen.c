@@ -358,6 +358,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     if (model->log.dismissed > client_wall_clock())
         model->log.dismissed = 0;
     last_seen_gather_losses(all, model, &losses);
+    model->log.dismissed = losses.dismissed;
     if (found != NULL)
         last_seen_add_loss(&losses, found);
     for (int i = 0; i < (int)model->node_count; i++) {

@@ -73,11 +73,14 @@ struct move_record_file *move_record_create(struct move_record *record);
 void move_record_save_slot(
     struct move_record_file *file, const struct move_record *record, unsigned slot);
 void move_record_save_header(struct move_record_file *file, const struct move_record *record);
-/* Reads the record of a move that has ended and had a node of the model. Returns NULL after the
- * last. `cursor` must be empty at first. Deletes files that are a month old. */
+/* Reads the record of a move that had a node of the model. Returns NULL after the last. `cursor` must
+ * be empty at first. Moves that are still running are skipped unless `running` is set. Deletes files
+ * that are a month old. */
 enum { MOVE_RECORD_NAME_SIZE = sizeof "XXXXXX" };
-struct move_record_file *move_record_open_next(
-    const struct model *model, char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record);
+struct move_record_file *move_record_open_next(const struct model *model, bool running,
+    char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record);
+/* When the file was last written before it was opened, in milliseconds since 1970. */
+int64_t move_record_written_at(const struct move_record_file *file);
 /* Frees `file`, which may be NULL. With `is_settled`, the file is deleted. */
 void move_record_close(struct move_record_file *file, bool is_settled);
 

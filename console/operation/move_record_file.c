@@ -19,6 +19,7 @@ static const char move_record_folder[] = "moves";
 
 struct move_record_file {
     int fd;
+    int64_t written_at;
     char path[PATH_MAX + MOVE_RECORD_NAME_SIZE];
 };
 
@@ -92,16 +93,17 @@ static bool move_record_is_valid(const struct move_record *record)
 }
 
 /* The size is checked first, because a new file must not be locked before its move has done so. */
-static struct move_record_file *move_record_open(
-    const struct model *model, const char *folder, const char *name, struct move_record *record)
+static struct move_record_file *move_record_open(const struct model *model, bool running,
+    const char *folder, const char *name, struct move_record *record)
 {
     struct move_record_file *file = move_record_new_file(folder, name);
     struct stat stat;
     file->fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     bool exists = file->fd >= 0 && fstat(file->fd, &stat) == 0;
     bool is_old = exists && time(NULL) - stat.st_mtime > KEPT_SECONDS;
+    file->written_at = exists ? stat.st_mtim.tv_sec * 1000 + stat.st_mtim.tv_nsec / 1000000 : 0;
     if (exists && !is_old && stat.st_size == sizeof *record &&
-        flock(file->fd, LOCK_SH | LOCK_NB) == 0 &&
+        (running || flock(file->fd, LOCK_SH | LOCK_NB) == 0) &&
         read(file->fd, record, sizeof *record) == sizeof *record && move_record_is_valid(record) &&
         (model_find_id(model, &record->ids[MOVE_TARGET]) != MODEL_NOBODY ||
             model_find_id(model, &record->ids[MOVE_SOURCE]) != MODEL_NOBODY))
@@ -110,13 +112,18 @@ static struct move_record_file *move_record_open(
     return NULL;
 }
 
+int64_t move_record_written_at(const struct move_record_file *file)
+{
+    return file->written_at;
+}
+
 static int move_record_compare_names(const struct dirent **one, const struct dirent **other)
 {
     return strcmp((*one)->d_name, (*other)->d_name);
 }
 
-struct move_record_file *move_record_open_next(
-    const struct model *model, char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record)
+struct move_record_file *move_record_open_next(const struct model *model, bool running,
+    char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record)
 {
     char folder[PATH_MAX];
     struct dirent **entries = NULL;
@@ -128,7 +135,7 @@ struct move_record_file *move_record_open_next(
         const char *name = entries[i]->d_name;
         if (file == NULL && strlen(name) == MOVE_RECORD_NAME_SIZE - 1 && strcmp(name, cursor) > 0) {
             memcpy(cursor, name, MOVE_RECORD_NAME_SIZE);
-            file = move_record_open(model, folder, name, record);
+            file = move_record_open(model, running, folder, name, record);
         }
         free(entries[i]);
     }

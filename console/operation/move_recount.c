@@ -35,12 +35,15 @@ struct move_recount {
     void (*next)(struct move_recount *recount);
     uint64_t rounds;
     char cursor[MOVE_RECORD_NAME_SIZE];
-    unsigned postponed; /* records */
-    bool has_counted;   /* in this pass over the records */
-    bool is_done;       /* with the first pass */
+    unsigned postponed;                /* records */
+    bool has_counted;                  /* in this pass over the records */
+    bool is_done;                      /* with the first pass */
+    struct move_recount_source source; /* all zeroes: the moves of all sources are compared */
+    struct error loss;                 /* the first that was found; empty: none */
 
-    struct move_record_file *file; /* owned; NULL: between two passes */
+    struct move_record_file *file; /* owned; NULL: the record has none */
     struct move_record record;
+    bool is_partial; /* slots were left out of the record */
     struct move_shortfall shortfall;
     struct model_slot slots[SLOT_COUNT]; /* of the model in step 1 */
     int32_t slot_keys[SLOT_COUNT];       /* the same */
@@ -74,24 +77,48 @@ static void move_recount_poll(struct move_recount *recount, void (*next)(struct 
     move_recount_later(recount, POLL_MS, next);
 }
 
-static void move_recount_end_record(struct move_recount *recount, bool is_settled)
+static bool move_recount_has_source(const struct move_recount *recount)
+{
+    return recount->source.done != NULL;
+}
+
+/* --- the end of a record --- */
+
+static void move_recount_close(struct move_recount *recount, bool is_settled)
 {
     move_record_close(recount->file, is_settled);
     recount->file = NULL;
-    recount->postponed += !is_settled;
     move_recount_later(recount, 0, move_recount_open_next);
 }
 
+static void move_recount_postpone(struct move_recount *recount)
+{
+    bool is_dismissed = move_recount_has_source(recount) && recount->file != NULL &&
+                        move_record_written_at(recount->file) < recount->model->log.dismissed;
+    recount->postponed += !is_dismissed;
+    move_recount_close(recount, false);
+}
+
+static void move_recount_end_with_loss(
+    struct move_recount *recount, bool is_certain, const struct error *text)
+{
+    if (recount->loss.text[0] == '\0')
+        recount->loss = *text;
+    if (last_seen_save_move_loss(
+            recount->model, &recount->record.ids[MOVE_SOURCE], is_certain, text->text))
+        move_recount_close(recount, !recount->is_partial);
+    else
+        move_recount_postpone(recount);
+}
+
 /* The record of a later move has only the keys that are left at the source. So this one is kept
- * until its slots are closed. */
+ * until its slots are closed. A source is checked more than once, so that keeps all records. */
 static void move_recount_end_without_loss(struct move_recount *recount)
 {
-    bool any_open = false;
+    bool is_needed = move_recount_has_source(recount);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        any_open |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
-    move_record_close(recount->file, !any_open);
-    recount->file = NULL;
-    move_recount_later(recount, 0, move_recount_open_next);
+        is_needed |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
+    move_recount_close(recount, !is_needed);
 }
 
 /* --- what the model says --- */
@@ -101,11 +128,25 @@ static int move_recount_find(const struct move_recount *recount, enum move_end e
     return model_find_id(recount->model, &recount->record.ids[end]);
 }
 
+/* Other moves may still be working on the slots that stay with the source. */
+static void move_recount_leave_out_staying(struct move_recount *recount)
+{
+    int source = move_recount_find(recount, MOVE_SOURCE);
+    for (unsigned s = 0; source != MODEL_NOBODY && s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &recount->model->slots[s];
+        if (recount->record.keys[s] > 0 && slot->owner == source &&
+            !slot_set_has(&recount->source.leaving, s)) {
+            recount->record.keys[s] = 0;
+            recount->is_partial = true;
+        }
+    }
+}
+
 /* An atomic migration continues without slotctl, and can lose keys until it ends. */
 static bool move_recount_is_possible(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
-    for (int end = 0; end < MOVE_ENDS; end++) {
+    for (int end = 0; end < MOVE_ENDS && !move_recount_has_source(recount); end++) {
         int node = move_recount_find(recount, end);
         if (node != MODEL_NOBODY && model_node_is_migrating(model->nodes[node]))
             return false;
@@ -191,7 +232,7 @@ static void move_recount_conclude(struct move_recount *recount)
 {
     struct error text;
     if (!move_recount_is_possible(recount) || move_recount_is_incomplete(recount)) {
-        move_recount_end_record(recount, false);
+        move_recount_postpone(recount);
         return;
     }
     struct move_shortfall second = move_recount_compare_all(recount);
@@ -200,10 +241,12 @@ static void move_recount_conclude(struct move_recount *recount)
         recount->shortfall.slots = second.slots;
     }
     enum move_verdict verdict = move_recount_judge(recount, &text);
-    move_recount_end_record(
-        recount, verdict >= MOVE_MAYBE_LOST &&
-                     last_seen_save_move_loss(recount->model, &recount->record.ids[MOVE_SOURCE],
-                         verdict == MOVE_LOST, text.text));
+    if (verdict >= MOVE_MAYBE_LOST)
+        move_recount_end_with_loss(recount, verdict == MOVE_LOST, &text);
+    else if (move_recount_has_source(recount))
+        move_recount_end_without_loss(recount);
+    else
+        move_recount_postpone(recount);
 }
 
 static void move_recount_on_all_keys(void *context, unsigned failed)
@@ -211,7 +254,7 @@ static void move_recount_on_all_keys(void *context, unsigned failed)
     struct move_recount *recount = context;
     recount->count = NULL;
     if (failed > 0)
-        move_recount_end_record(recount, false);
+        move_recount_postpone(recount);
     else
         move_recount_poll(recount, move_recount_conclude);
 }
@@ -238,7 +281,7 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
     struct move_recount *recount = context;
     struct bytes info;
     if (answer->error != NULL || !reply_text(answer->reply, &info)) {
-        move_recount_end_record(recount, false);
+        move_recount_postpone(recount);
         return;
     }
     struct move_stats now = move_record_parse_stats(info, recount->asked == MOVE_SOURCE);
@@ -305,14 +348,16 @@ static void move_recount_on_keys(void *context, unsigned failed)
     else if (failed == 0)
         move_recount_end_without_loss(recount);
     else
-        move_recount_end_record(recount, false);
+        move_recount_postpone(recount);
 }
 
 static void move_recount_count(struct move_recount *recount)
 {
     struct slot_set slots = { { 0 } };
+    if (move_recount_has_source(recount))
+        move_recount_leave_out_staying(recount);
     if (!move_recount_is_possible(recount)) {
-        move_recount_end_record(recount, false);
+        move_recount_postpone(recount);
         return;
     }
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -332,21 +377,49 @@ static void move_recount_begin_pass(struct move_recount *recount)
     move_recount_open_next(recount);
 }
 
+static void move_recount_end_pass(struct move_recount *recount)
+{
+    recount->is_done = true;
+    if (move_recount_has_source(recount)) {
+        struct error loss = recount->loss;
+        recount->source.done(recount->source.context, loss.text[0] != '\0' ? loss.text : NULL,
+            recount->postponed == 0);
+        return;
+    }
+    recount->model->has_uncounted_move = recount->postponed > 0;
+    move_recount_later(
+        recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
+}
+
+static bool move_recount_read_next(struct move_recount *recount)
+{
+    struct move_recount_source *source = &recount->source;
+    if (source->unsaved != NULL) {
+        recount->record = *source->unsaved;
+        source->unsaved = NULL;
+        return true;
+    }
+    bool has_source = move_recount_has_source(recount);
+    while ((recount->file = move_record_open_next(
+                recount->model, has_source, recount->cursor, &recount->record)) != NULL) {
+        if (!has_source || node_id_equal(&recount->record.ids[MOVE_SOURCE], &source->id))
+            return true;
+        move_record_close(recount->file, false);
+    }
+    return false;
+}
+
 static void move_recount_open_next(struct move_recount *recount)
 {
     client_node_free(recount->connection);
     recount->connection = NULL;
-    recount->file = move_record_open_next(recount->model, recount->cursor, &recount->record);
-    if (recount->file == NULL) {
-        recount->is_done = true;
-        recount->model->has_uncounted_move = recount->postponed > 0;
-        move_recount_later(
-            recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
-    } else if (move_recount_is_possible(recount)) {
+    recount->is_partial = false;
+    if (!move_recount_read_next(recount))
+        move_recount_end_pass(recount);
+    else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
-    } else {
-        move_recount_end_record(recount, false);
-    }
+    else
+        move_recount_postpone(recount);
 }
 
 /* --- starting and stopping --- */
@@ -359,6 +432,14 @@ struct move_recount *move_recount_start(struct model *model)
     recount->timer =
         evtimer_new(client_base(model_poll_client(model)), move_recount_on_timer, recount);
     move_recount_later(recount, 0, move_recount_begin_pass);
+    return recount;
+}
+
+struct move_recount *move_recount_start_source(
+    struct model *model, const struct move_recount_source *source)
+{
+    struct move_recount *recount = move_recount_start(model);
+    recount->source = *source;
     return recount;
 }
 

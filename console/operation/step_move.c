@@ -13,6 +13,7 @@
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/operation/members.h"
+#include "console/operation/move_recount.h"
 #include <event2/event.h>
 #include <math.h>
 #include <stdio.h>
@@ -40,6 +41,7 @@ void step_move_free(struct step_move *move)
             client_node_free(move->members[i]);
         step_move_replicas_free(&move->replicas);
         step_crossing_free(&move->crossing);
+        move_recount_stop(move->last.recount);
         step_count_free(&move->count);
         free(move->silent);
     }
@@ -49,6 +51,15 @@ void step_move_free(struct step_move *move)
 bool step_move_is_ending(const struct operation *operation)
 {
     return operation->cancelling || operation->move->failing;
+}
+
+bool step_move_empties_source(const struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    struct slot_set later = plan_leaving_slots(&operation->plan, move->source);
+    slot_set_subtract(&later, &operation->whole->moved);
+    return operation->plan.nodes[move->source].slots_after == 0 &&
+           slot_set_is_subset(&later, step_current(operation)->slots);
 }
 
 static void step_move_finish(struct operation *operation)

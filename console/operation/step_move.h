@@ -15,6 +15,7 @@ enum {
 };
 
 struct move_listing;
+struct move_recount;
 struct moving_slot;
 
 /* The keys of a MIGRATE while they are being measured, see step_move_batch.c. */
@@ -148,9 +149,11 @@ struct move_roles {
 
 /* Whether the last slot of the step may leave, see step_move_last.c. */
 struct move_last {
-    bool is_pending;          /* the nodes are being asked; no slot is begun meanwhile */
-    struct moving_slot *slot; /* that waits for the decision; NULL: none is open */
-    int64_t decided_at;       /* client_now(); 0: never */
+    bool is_pending;              /* the nodes are being asked; no slot is begun meanwhile */
+    struct moving_slot *slot;     /* that waits for the decision; NULL: none is open */
+    int64_t decided_at;           /* client_now(); 0: never */
+    struct move_recount *recount; /* owned; NULL: none is running */
+    unsigned tries;               /* recounts that were incomplete */
 };
 
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */
@@ -180,7 +183,6 @@ struct move_count {
     unsigned waiting;       /* for answers */
     bool are_lost;          /* their absence is unexplained, or the target evicted unexpectedly */
     bool evictions_pending; /* those of the target can be counted, and aren't reported yet */
-    void (*on_judged)(struct operation *operation);
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
 };
 
@@ -256,6 +258,8 @@ struct step_move {
 
 /* True if no more slots are begun, because the operation was cancelled or a slot failed. */
 bool step_move_is_ending(const struct operation *operation);
+/* Whether the plan leaves the source without slots, and this is its last move from that source. */
+bool step_move_empties_source(const struct operation *operation);
 /* Returns whether the operation is paused, by the user or by the rate limit. If so, `next` is
  * called when the pause ends. */
 bool step_move_wait_if_paused(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
@@ -425,10 +429,9 @@ void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys);
 /* Whether the next slots have to wait until missing keys are explained. If so, step_move_begin is
  * called later. */
 bool step_count_must_wait(struct operation *operation);
-/* Compares the slots that have moved so far, and calls `next`, perhaps before it returns. If keys may
- * be lost, it sets count.are_lost, and the step fails. No slot but last.slot may be open. */
-void step_count_compare(struct operation *operation, void (*next)(struct operation *operation));
-/* Does so when all slots have moved. False: it isn't done yet, and calls step_move_begin
+/* Makes the step fail because keys may be lost. `text` is copied. */
+void step_count_fail(struct step_move *move, const char *text);
+/* Compares the keys when all slots have moved. False: it isn't done yet, and calls step_move_begin
  * later. If keys are lost, the step fails. */
 bool step_count_is_done(struct operation *operation);
 /* For a part that has failed or was cancelled: asks its target for the keys that it has evicted,

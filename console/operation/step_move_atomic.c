@@ -19,6 +19,7 @@
 #include "console/operation/step_move.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     BATCH_FIRST = 64, /* slots */
@@ -532,7 +533,11 @@ void step_atomic_begin_batch(struct operation *operation)
         .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
         .begun_at = client_now() };
     int64_t keys = 0;
-    for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < atomic->size; slot++) {
+    /* The last batch can't be compared before it empties the source, so it has only one slot. */
+    unsigned left = slot_set_count(&move->left);
+    unsigned most = left > 1 && step_move_empties_source(operation) ? left - 1 : left;
+    for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < MIN(atomic->size, most);
+         slot++) {
         if (!slot_set_has(&move->left, slot) || slot_set_has(&move->with_streams, slot))
             continue;
         if (!step_atomic_has_room(operation, slot, &keys) && count > 0)

@@ -25,6 +25,24 @@ void step_count_free(struct move_count *count)
     count->file = NULL;
 }
 
+void step_count_release(struct operation *operation)
+{
+    for (size_t i = 0; i < operation->records.count; i++)
+        move_record_close(operation->records.files[i], false);
+    free(operation->records.files);
+    memset(&operation->records, 0, sizeof operation->records);
+}
+
+/* A target may still lose keys before the source is emptied. The file stays locked until then, so
+ * that no other slotctl finds it complete and deletes it. */
+static void step_count_keep(struct operation *operation)
+{
+    struct operation *whole = operation->whole;
+    MEMORY_RESERVE(whole->records.files, whole->records.capacity, whole->records.count + 1);
+    whole->records.files[whole->records.count++] = operation->move->count.file;
+    operation->move->count.file = NULL;
+}
+
 static int step_count_node(const struct step_move *move, enum move_end end)
 {
     return end == MOVE_SOURCE ? move->source : move->target;
@@ -108,7 +126,7 @@ void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
 
 /* --- the verdict --- */
 
-static void step_count_fail(struct step_move *move, const char *text)
+void step_count_fail(struct step_move *move, const char *text)
 {
     text_print(move->failure, sizeof move->failure, "%s", text);
     move->failing = move->count.are_lost = true;
@@ -162,11 +180,11 @@ static void step_count_end(struct operation *operation, const struct move_shortf
         is_settled = is_settled && step_count_save_loss(operation, verdict == MOVE_LOST, text.text);
     } else if (shortfall->has_restarted && !count->begun) {
         step_count_fail(operation->move, "the move was stopped because its target restarted");
-    } else if (operation->plan.nodes[operation->move->source].slots_after == 0 &&
-               operation->whole->slots_done < operation->whole->slots_total) {
-        is_settled = false; /* the target may still fail before the source is emptied */
     }
     step_count_report_evictions(operation, shortfall->evicted);
+    if (!count->are_lost && operation->plan.nodes[operation->move->source].slots_after == 0 &&
+        !step_move_empties_source(operation))
+        step_count_keep(operation);
     move_record_close(count->file, is_settled);
     count->file = NULL;
     count->done = true;
@@ -184,7 +202,7 @@ static void step_count_judge(struct operation *operation)
         move_record_judge(&count->record, &shortfall, NULL) >= MOVE_MAYBE_LOST)
         step_count_end(operation, &shortfall);
     count->needs_verdict = false;
-    count->on_judged(operation);
+    step_move_begin(operation);
 }
 
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id)
@@ -252,7 +270,6 @@ bool step_count_must_wait(struct operation *operation)
     struct move_count *count = &operation->move->count;
     if (!count->needs_verdict || slot_set_is_empty(&operation->move->left))
         return false;
-    count->on_judged = step_move_begin;
     if (count->waiting == 0)
         step_count_ask_info(operation, true);
     return true;
@@ -343,8 +360,7 @@ static void step_count_ask(struct operation *operation)
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
          count->next++) {
         char number[8];
-        if (count->record.keys[count->next] == 0 || slot_set_has(&move->left, count->next) ||
-            (move->last.slot != NULL && move->last.slot->number == count->next))
+        if (count->record.keys[count->next] == 0)
             continue;
         snprintf(number, sizeof number, "%u", count->next);
         struct bytes argv[5];
@@ -362,20 +378,6 @@ static void step_count_ask(struct operation *operation)
         step_count_ask_info(operation, true);
 }
 
-void step_count_compare(struct operation *operation, void (*next)(struct operation *operation))
-{
-    struct move_count *count = &operation->move->count;
-    if (!count->has_keys || count->done) {
-        next(operation);
-        return;
-    }
-    count->on_judged = next;
-    count->shortfall = (struct move_shortfall){ 0 };
-    count->is_given_up = false;
-    count->next = 0;
-    step_count_ask(operation);
-}
-
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
@@ -383,7 +385,8 @@ bool step_count_is_done(struct operation *operation)
         return true;
     if (!count->begun) {
         count->begun = true;
-        step_count_compare(operation, step_move_begin);
+        count->shortfall = (struct move_shortfall){ 0 };
+        step_count_ask(operation);
     }
     return false;
 }

@@ -1,17 +1,18 @@
 /* A primary that loses its last slot becomes a replica, and deletes the keys that it has in the slots
  * of others. It may have received some since the step began: the step may have waited for another
  * move, been paused, or simply been slow. So the guard decides again immediately before the last
- * slot of the step leaves, if that can empty the source (see guard_may_empty). The keys that have
- * moved are compared first, because the files of the source may have the last copy of lost ones.
+ * slot of the step leaves, if that can empty the source (see guard_may_empty). The keys of all its
+ * moves are compared first, because the files of the source may have the last copy of lost ones.
  *
  * With MIGRATE, that slot moves alone. It is checked before it is opened, and again before it gets
- * its new owner. In an atomic move, the last batch is checked. */
+ * its new owner. In an atomic move, the last batch is checked before it begins. */
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/view.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/step_move.h"
 
 enum { FRESH_MS = 100 }; /* how long a decision is valid; shorter than any wait for another move */
@@ -36,47 +37,79 @@ static void step_last_on_decided(struct operation *operation, const char *refusa
         step_move_slot_failed(slot, move->source, "the move", refusal);
 }
 
-/* Whether a node that has received keys from the source is down or has restarted. The targets of an
- * interrupted run aren't in the plan. */
-static bool step_last_has_lost_target(const struct operation *operation)
+/* Whether a node that has received keys from the source has restarted. New keys from clients may
+ * hide its loss. */
+static bool step_last_has_restarted_target(const struct operation *operation)
 {
     const struct plan *plan = &operation->plan;
-    const struct model *model = operation->options.model;
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
-        if (step->kind != PLAN_MOVE || step->peer != operation->move->source ||
-            step->node == operation->move->target)
+        if (step->kind != PLAN_MOVE || step->peer != operation->move->source)
             continue;
         const struct model_node *node = step_node_in_model(operation, step->node);
-        if (node == NULL || model_node_is_lost(node) ||
+        if (node != NULL &&
             plan_node_has_restarted(&plan->nodes[step->node], bytes_of(node->run_id)))
             return true;
     }
-    return model->has_uncounted_move && model->served < model->covered;
+    return false;
 }
 
 static void step_last_on_guarded(struct operation *operation, const char *refusal)
 {
-    const struct plan_node *source = &operation->plan.nodes[operation->move->source];
+    const char *source = step_node_name(operation, operation->move->source);
     struct error error;
-    if (refusal == NULL && source->slots_after == 0 && step_last_has_lost_target(operation)) {
+    if (refusal == NULL && step_last_has_restarted_target(operation)) {
         error_set(&error,
-            "%s was not emptied, because a primary is down or has restarted, and may have lost "
-            "moved keys. Copy the files of %s, and run slotctl check",
-            source->name, source->name);
+            "the move stopped before its last slot, because a target has restarted, and may have "
+            "lost keys that are still in the files of %s. Copy these files, and run slotctl check",
+            source);
         refusal = error.text;
     }
     step_last_on_decided(operation, refusal);
 }
 
-static void step_last_on_compared(struct operation *operation)
+static void step_last_compare(struct operation *operation);
+
+static void step_last_on_compared(void *context, const char *loss, bool is_complete)
 {
-    if (operation->move->count.are_lost) {
-        step_last_on_decided(operation, "keys may be lost");
+    struct operation *operation = context;
+    struct step_move *move = operation->move;
+    const char *source = step_node_name(operation, move->source);
+    struct error error;
+    move_recount_stop(move->last.recount);
+    move->last.recount = NULL;
+    if (operation->report.outcome != OPERATION_RUNNING)
         return;
+    if (loss != NULL) {
+        step_count_fail(move, loss);
+        step_last_on_decided(operation, loss);
+    } else if (is_complete) {
+        step_guard_repeat(operation, step_last_on_guarded);
+    } else if (++move->last.tries < STEP_TRIES && !operation->cancelling) {
+        step_later(operation, STEP_RETRY_MS, step_last_compare);
+    } else {
+        error_set(&error,
+            "the move stopped before its last slot, because the keys that have left %s can't be "
+            "counted, and its files may have the last copy of them. slotctl check shows the cause. "
+            "To continue without a count, copy these files, and run slotctl check --dismiss",
+            source);
+        step_last_on_decided(operation, error.text);
     }
-    last_seen_update(operation->options.model, false); /* another slotctl may have found a loss */
-    step_guard_repeat(operation, step_last_on_guarded);
+}
+
+static void step_last_compare(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    struct move_recount_source source = { .id = operation->plan.nodes[move->source].id,
+        .leaving = move->left,
+        .unsaved = move->count.has_keys && move->count.file == NULL ? &move->count.record : NULL,
+        .done = step_last_on_compared,
+        .context = operation };
+    if (move->last.slot != NULL)
+        slot_set_add(&source.leaving, move->last.slot->number);
+    /* Another slotctl may have found or dismissed a loss. */
+    last_seen_update(operation->options.model, false);
+    move->last.recount = move_recount_start_source(operation->options.model, &source);
 }
 
 /* guard_may_empty for the source's own view, which is newer than the model. */
@@ -101,7 +134,7 @@ static void step_last_on_nodes(
         model_view_free(&view);
     }
     if (may_empty)
-        step_count_compare(operation, step_last_on_compared);
+        step_last_compare(operation);
     else
         step_last_on_decided(operation, NULL);
 }

@@ -9,7 +9,7 @@
 TestSuite(move_counts, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
 
 static struct node *source, *target;
-static int port;
+static int port, last_slot = 99;
 static pid_t pid;
 
 static struct cluster *start_cluster(const char *server)
@@ -26,8 +26,8 @@ static struct cluster *start_cluster(const char *server)
 static void start_move(const char *options)
 {
     pid = slotctl_start(
-        scratch_path("move.out"), scratch_printf("-p %d %s --yes reshard --to %d --range 0-99",
-                                      port, options, node_port(target)));
+        scratch_path("move.out"), scratch_printf("-p %d %s --yes reshard --to %d --range 0-%d",
+                                      port, options, node_port(target), last_slot));
 }
 
 static void finish_move(void)
@@ -89,16 +89,64 @@ Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
         slotctl_printed("MIGRATE failed") && slotctl_printed(both_lost), "%s", slotctl_output);
 }
 
-/* As a replica, the source would replace the files that may still have the lost keys. */
-Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST)
+/* Suspends a drain when `target` has all its slots, and the other target is receiving some. */
+static struct cluster *suspend_drain(void)
 {
-    struct cluster *cluster = start_cluster("redis-server");
+    struct cluster *cluster =
+        cluster_start(3, 0, "cluster-require-full-coverage no\nenable-debug-command yes\n");
+    source = cluster->nodes[0];
+    port = node_port(source);
+    cluster_fill(cluster, "key:", 9000);
+    node_expect(cluster->nodes[1], "OK", "SAVE");
+    node_expect(cluster->nodes[2], "OK", "SAVE");
+    pid = slotctl_start(scratch_path("move.out"),
+        scratch_printf(
+            "-p %d --move-method atomic --rate 500 --yes rebalance --weight %d=0", port, port));
+    wait_until(60000, node_integer(source, "DBSIZE") < 1300);
+    kill(pid, SIGSTOP);
+    target = cluster->nodes[node_integer(cluster->nodes[1], "DBSIZE") > 4300 ? 1 : 2];
+    return cluster;
+}
+
+Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CASE_TEST)
+{
+    struct cluster *cluster = suspend_drain();
+    node_kill(target);
+    finish_move();
+    cr_expect(slotctl_printed("stopped before its last slot"), "%s", slotctl_output);
+    node_restart(target);
+    cluster_wait_ok(cluster, 30000);
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("could overwrite"),
+        "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
+Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_lost_keys, LONG_TEST)
+{
+    suspend_drain();
+    slotctl("-p %d status", port); /* must not discard the counts of the finished move */
+    lose_moved_keys();
+    finish_move();
+    cr_expect(slotctl_printed("are lost"), "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
+/* The source is a new node with the slots 0-99. */
+static struct cluster *start_small_source(const char *server)
+{
+    struct cluster *cluster = start_cluster(server);
     source = cluster_add_node(cluster, NULL);
     cluster_meet_node(cluster, source);
     cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-99", port, node_port(source)), 0,
         "%s", slotctl_output);
     cluster_wait_ok(cluster, 30000);
-    suspend_move(cluster);
+    return cluster;
+}
+
+/* As a replica, the source would replace the files that may still have the lost keys. */
+Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST)
+{
+    suspend_move(start_small_source("redis-server"));
     lose_moved_keys();
     finish_move();
     cr_expect(
@@ -106,26 +154,48 @@ Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST
     cr_expect(node_has_role(source, "master"));
 }
 
-Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CASE_TEST)
+Test(move_counts, a_loss_in_the_last_slot_does_not_empty_the_source, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, "cluster-require-full-coverage no\n");
-    source = cluster->nodes[0];
-    port = node_port(source);
-    cluster_fill(cluster, "key:", 9000);
-    pid = slotctl_start(scratch_path("move.out"),
-        scratch_printf(
-            "-p %d --move-method atomic --rate 500 --yes rebalance --weight %d=0", port, port));
-    wait_until(60000, node_integer(source, "DBSIZE") < 1300);
-    kill(pid, SIGSTOP);
-    target = cluster->nodes[node_integer(cluster->nodes[1], "DBSIZE") > 4300 ? 1 : 2];
-    node_kill(target);
-    finish_move();
-    cr_expect(slotctl_printed("was not emptied"), "%s", slotctl_output);
-    node_restart(target);
-    cluster_wait_ok(cluster, 30000);
-    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("could overwrite"),
+    struct cluster *cluster = start_small_source("redis-server");
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-98", port, node_port(target)), 0,
         "%s", slotctl_output);
+    node_expect(target, "OK", "SAVE");
+    start_move(slotctl_add_ballast(cluster, 99));
+    wait_until(30000, node_integer(target, "DBSIZE") > 300);
+    lose_moved_keys();
+    finish_move();
+    cr_expect(slotctl_printed("keys of slot 99 are lost"), "%s", slotctl_output);
     cr_expect(node_has_role(source, "master"));
+}
+
+Test(move_counts, the_loss_of_a_running_move_stops_another_that_may_empty_the_source, LONG_TEST)
+{
+    struct cluster *cluster = start_small_source("redis-server");
+    node_expect(target, "OK", "SAVE");
+    pid = slotctl_start(
+        scratch_path("move.out"), scratch_printf("-p %d %s --yes reshard --to %d --range 0-50",
+                                      port, slotctl_add_ballast(cluster, 50), node_port(target)));
+    wait_until(
+        30000, cluster_owner_of_slot(cluster, 0) == target && node_integer(target, "DBSIZE") > 300);
+    kill(pid, SIGSTOP);
+    lose_moved_keys();
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 51-99", port, port) == 1 &&
+                  slotctl_printed("keys of slot 0 are lost") && slotctl_printed("48 of 49 slots"),
+        "%s", slotctl_output);
+    kill(pid, SIGKILL);
+    finish_move();
+}
+
+Test(move_counts, a_source_whose_moved_keys_cannot_be_counted_is_emptied_only_on_request, LONG_TEST)
+{
+    suspend_move(start_small_source("redis-server"));
+    node_expect(target, "OK", "ACL SETUSER default -cluster|countkeysinslot");
+    finish_move();
+    cr_expect(slotctl_printed("can't be counted, and its files"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+    slotctl("-p %d check --dismiss", port);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
 }
 
 Test(move_counts, resume_reports_the_loss_of_a_killed_move)
@@ -222,9 +292,8 @@ Test(move_counts, deleted_and_misplaced_keys_are_no_loss, LONG_TEST)
 }
 
 /* With min-replicas-to-write, Redis drops the keys that it imports, and reports success. */
-static void start_lossy_migration(void)
+static void start_lossy_migration(struct cluster *cluster)
 {
-    struct cluster *cluster = start_cluster(node_find_peer("redis-8.6"));
     slotctl_add_ballast(cluster, 90);
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 100000");
     start_move("--move-method atomic");
@@ -235,16 +304,28 @@ static void start_lossy_migration(void)
 
 Test(move_counts, an_atomic_move_stops_after_a_batch_that_lost_keys, LONG_TEST)
 {
-    start_lossy_migration();
+    start_lossy_migration(start_cluster(node_find_peer("redis-8.6")));
     finish_move();
     cr_expect(slotctl_printed("keys of slot 0 are lost") && slotctl_printed("64 of 100 slots"),
         "%s", slotctl_output);
     cr_expect_eq(node_integer(source, "CLUSTER COUNTKEYSINSLOT 90"), SLOTCTL_BALLAST);
 }
 
+Test(move_counts, an_atomic_move_compares_all_but_one_slot_before_it_empties_its_source, LONG_TEST)
+{
+    struct cluster *cluster = start_small_source(node_find_peer("redis-8.6"));
+    cr_assert_eq(
+        slotctl("-p %d --yes reshard --to %d --range 60-99", port, port), 0, "%s", slotctl_output);
+    last_slot = 59;
+    start_lossy_migration(cluster);
+    finish_move();
+    cr_expect(slotctl_printed("keys of slot 0 are lost"), "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
 Test(move_counts, a_migration_that_outlives_slotctl_is_compared, LONG_TEST)
 {
-    start_lossy_migration();
+    start_lossy_migration(start_cluster(node_find_peer("redis-8.6")));
     kill(pid, SIGKILL);
     finish_move();
     slotctl("-p %d resume", port); /* the source still has all keys */
