@@ -10,6 +10,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
@@ -111,10 +112,34 @@ static void move_recount_end_with_loss(
         move_recount_postpone(recount);
 }
 
+/* The keys that the target has evicted without the user's consent. They may be from any slot. */
+static int64_t move_recount_count_evictions(const struct move_recount *recount)
+{
+    const struct move_record *record = &recount->record;
+    const struct move_stats *before = &record->before[MOVE_TARGET];
+    int target = model_find_id(recount->model, &record->ids[MOVE_TARGET]);
+    if (record->may_evict || target == MODEL_NOBODY)
+        return 0;
+    const struct model_node *node = recount->model->nodes[target];
+    return before->run_id[0] != '\0' && strcmp(before->run_id, node->run_id) == 0
+               ? node->figures.evicted - before->evicted
+               : 0;
+}
+
 /* The record of a later move has only the keys that are left at the source. So this one is kept
  * until its slots are closed. A source is checked more than once, so that keeps all records. */
-static void move_recount_end_without_loss(struct move_recount *recount)
+static void move_recount_end_complete(struct move_recount *recount)
 {
+    int64_t evicted = move_recount_count_evictions(recount);
+    if (evicted > 0) {
+        struct format keys;
+        struct error text;
+        error_set(&text, "%s has reached its maxmemory and evicted %s since the move from %s began",
+            recount->record.names[MOVE_TARGET], format_keys(&keys, evicted),
+            recount->record.names[MOVE_SOURCE]);
+        move_recount_end_with_loss(recount, false, &text);
+        return;
+    }
     bool is_needed = move_recount_has_source(recount);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         is_needed |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
@@ -244,7 +269,7 @@ static void move_recount_conclude(struct move_recount *recount)
     if (verdict >= MOVE_MAYBE_LOST)
         move_recount_end_with_loss(recount, verdict == MOVE_LOST, &text);
     else if (move_recount_has_source(recount))
-        move_recount_end_without_loss(recount);
+        move_recount_end_complete(recount);
     else
         move_recount_postpone(recount);
 }
@@ -323,7 +348,7 @@ static void move_recount_ask_stats(struct move_recount *recount)
         return;
     }
     if (move_recount_judge(recount, NULL) == MOVE_EXPLAINED)
-        move_recount_end_without_loss(recount);
+        move_recount_end_complete(recount);
     else
         move_recount_count_all(recount);
 }
@@ -346,7 +371,7 @@ static void move_recount_on_keys(void *context, unsigned failed)
     if (recount->shortfall.keys > 0)
         move_recount_ask_stats(recount);
     else if (failed == 0)
-        move_recount_end_without_loss(recount);
+        move_recount_end_complete(recount);
     else
         move_recount_postpone(recount);
 }

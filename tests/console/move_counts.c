@@ -207,6 +207,21 @@ Test(move_counts, resume_reports_the_loss_of_a_killed_move)
     expect_loss_until_dismissed(both_lost);
 }
 
+/* Only keys with an expiry are evicted, and none of the moved keys has one. */
+Test(move_counts, evictions_in_other_slots_are_found_after_a_killed_move, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster("redis-server");
+    node_expect(target, "OK", "SET a 1 EX 1000");
+    suspend_move(cluster);
+    kill(pid, SIGKILL);
+    finish_move();
+    node_expect(target, "OK", "CONFIG SET maxmemory-policy volatile-lru maxmemory 1");
+    wait_until(30000, node_info_number(target, "evicted_keys") == 1);
+    node_expect(target, "OK", "CONFIG SET maxmemory 0");
+    cr_expect(slotctl_finds(scratch_printf("-p %d", port), "keys-lost", "warning", "evicted 1 key"),
+        "%s", slotctl_output);
+}
+
 /* The keys of the first attempt must not make up for those that the second one loses. */
 Test(move_counts, a_loss_in_a_resumed_slot_is_found, LONG_TEST)
 {
