@@ -66,6 +66,8 @@ static bool check_dismiss(struct cli *cli)
     for (unsigned i = 0; i < model->log.loss_count; i++)
         if (model->log.losses[i].wall <= now)
             cli_print(cli, "dismissing: %s\n", model->log.losses[i].text);
+    if (model->damaged_file[0] != '\0')
+        cli_print(cli, "dismissing: the damaged state file %s\n", model->damaged_file);
     lost_keys_dismiss(model, now);
     return true;
 }

@@ -51,6 +51,22 @@ static void findings_find_lost_keys(
         more, "copy the files of all nodes, and then dismiss the listed losses to see any others");
 }
 
+static void findings_find_damaged_state(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    if (model->damaged_file[0] == '\0')
+        return;
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
+        "one of slotctl's state files was damaged, so it may have forgotten or missed a loss of "
+        "keys, or a node that has the only copy of some");
+    finding->once = true;
+    finding_advise(finding,
+        "check whether each shard has as many keys as you expect. The file was saved as %s, and "
+        "may belong to any cluster. To delete it and remove this message, use :dismiss in the "
+        "dashboard, or slotctl check --dismiss",
+        model->damaged_file);
+}
+
 /* Shown until a replica takes over, or keys-lost is reported. */
 static void findings_find_missing_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -392,6 +408,8 @@ const struct finding_row findings_of_data[] = {
         "nothing, until one of these nodes is restarted", FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
+    { "state-damaged", FINDING_WARNING, 0, findings_find_damaged_state,
+        "nothing, unless keys were lost", FINDING_IN_KEYS },
     { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",
         FINDING_AT_NODE },
     { "last-seen", FINDING_NOTE, 0, findings_find_last_seen, "nothing", FINDING_AT_NODE },

@@ -348,12 +348,8 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     struct model_event loss;
     struct error error;
     bool changed = false;
-    int lock = state_file_lock();
-    json_t *all = state_file_read(last_seen_file, &error);
-    if (!json_is_object(all)) {
-        json_decref(all);
-        all = json_object();
-    }
+    int lock;
+    json_t *all = state_file_open(last_seen_file, JSON_OBJECT, &lock);
     last_seen_recall(all, model);
     if (model->log.dismissed > client_wall_clock())
         model->log.dismissed = 0;
@@ -385,6 +381,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     state_file_unlock(lock);
     json_decref(all);
     last_seen_mark_nodes(model, &losses);
+    state_file_find_damaged(losses.dismissed, model->damaged_file, sizeof model->damaged_file);
     if (reports) {
         last_seen_report(&model->log, &losses);
         model->lost_target = interrupted_find_lost_target(model);

@@ -112,12 +112,8 @@ void members_remember(const struct model *model)
 {
     struct error error;
     bool changed = false;
-    int lock = state_file_lock();
-    json_t *all = state_file_read(members_file, &error);
-    if (!json_is_array(all)) {
-        json_decref(all);
-        all = json_array();
-    }
+    int lock;
+    json_t *all = state_file_open(members_file, JSON_ARRAY, &lock);
     json_t *entry = members_find_entry(all, model);
     if (entry == NULL)
         json_array_append_new(all, entry = json_object());

@@ -75,7 +75,7 @@ void move_record_save_slot(
 void move_record_save_header(struct move_record_file *file, const struct move_record *record);
 /* Reads the record of a move that had a node of the model. Returns NULL after the last. `cursor` must
  * be empty at first. Moves that are still running are skipped unless `running` is set. Deletes files
- * that are a month old. */
+ * that are a month old, and sets damaged ones aside (state_file.h). */
 enum { MOVE_RECORD_NAME_SIZE = sizeof "XXXXXX" };
 struct move_record_file *move_record_open_next(const struct model *model, bool running,
     char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record);

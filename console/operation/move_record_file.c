@@ -56,10 +56,13 @@ struct move_record_file *move_record_create(struct move_record *record)
         !state_file_make_folder(folder, NULL))
         return NULL;
     struct move_record_file *file = move_record_new_file(folder, "XXXXXX");
-    file->fd = mkostemp(file->path, O_CLOEXEC);
     record->format = FORMAT;
-    if (file->fd >= 0 && flock(file->fd, LOCK_EX | LOCK_NB) == 0 &&
-        move_record_write(file, record, 0, sizeof *record) && fdatasync(file->fd) == 0)
+    int lock = state_file_lock();
+    file->fd = mkostemp(file->path, O_CLOEXEC);
+    bool is_written = file->fd >= 0 && flock(file->fd, LOCK_EX | LOCK_NB) == 0 &&
+                      move_record_write(file, record, 0, sizeof *record);
+    state_file_unlock(lock);
+    if (is_written && fdatasync(file->fd) == 0)
         return file;
     move_record_close(file, true);
     return NULL;
@@ -92,6 +95,21 @@ static bool move_record_is_valid(const struct move_record *record)
     return valid;
 }
 
+static bool move_record_read(const struct move_record_file *file, struct move_record *record)
+{
+    return pread(file->fd, record, sizeof *record, 0) == sizeof *record &&
+           move_record_is_valid(record);
+}
+
+/* The file may just have been created, so it is read again under the lock of the state directory. */
+static void move_record_set_aside(const struct move_record_file *file, struct move_record *record)
+{
+    int lock = state_file_lock();
+    if (lock >= 0 && flock(file->fd, LOCK_SH | LOCK_NB) == 0 && !move_record_read(file, record))
+        state_file_set_aside(file->path);
+    state_file_unlock(lock);
+}
+
 /* The size is checked first, because a new file must not be locked before its move has done so. */
 static struct move_record_file *move_record_open(const struct model *model, bool running,
     const char *folder, const char *name, struct move_record *record)
@@ -99,15 +117,18 @@ static struct move_record_file *move_record_open(const struct model *model, bool
     struct move_record_file *file = move_record_new_file(folder, name);
     struct stat stat;
     file->fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    bool exists = file->fd >= 0 && fstat(file->fd, &stat) == 0;
+    bool exists = file->fd >= 0 && fstat(file->fd, &stat) == 0 && S_ISREG(stat.st_mode);
     bool is_old = exists && time(NULL) - stat.st_mtime > KEPT_SECONDS;
-    file->written_at = exists ? stat.st_mtim.tv_sec * 1000 + stat.st_mtim.tv_nsec / 1000000 : 0;
-    if (exists && !is_old && stat.st_size == sizeof *record &&
-        (running || flock(file->fd, LOCK_SH | LOCK_NB) == 0) &&
-        read(file->fd, record, sizeof *record) == sizeof *record && move_record_is_valid(record) &&
-        (model_find_id(model, &record->ids[MOVE_TARGET]) != MODEL_NOBODY ||
-            model_find_id(model, &record->ids[MOVE_SOURCE]) != MODEL_NOBODY))
-        return file;
+    if (exists && !is_old && stat.st_size != sizeof *record) {
+        move_record_set_aside(file, record);
+    } else if (exists && !is_old && (running || flock(file->fd, LOCK_SH | LOCK_NB) == 0)) {
+        file->written_at = stat.st_mtim.tv_sec * 1000 + stat.st_mtim.tv_nsec / 1000000;
+        if (!move_record_read(file, record))
+            move_record_set_aside(file, record);
+        else if (model_find_id(model, &record->ids[MOVE_TARGET]) != MODEL_NOBODY ||
+                 model_find_id(model, &record->ids[MOVE_SOURCE]) != MODEL_NOBODY)
+            return file;
+    }
     move_record_close(file, is_old);
     return NULL;
 }

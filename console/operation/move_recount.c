@@ -19,6 +19,7 @@
 #include "console/operation/last_seen.h"
 #include "console/operation/move_record.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/state_file.h"
 #include <event2/event.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -404,14 +405,16 @@ static void move_recount_begin_pass(struct move_recount *recount)
 
 static void move_recount_end_pass(struct move_recount *recount)
 {
+    struct model *model = recount->model;
     recount->is_done = true;
+    state_file_find_damaged(model->log.dismissed, model->damaged_file, sizeof model->damaged_file);
     if (move_recount_has_source(recount)) {
         struct error loss = recount->loss;
         recount->source.done(recount->source.context, loss.text[0] != '\0' ? loss.text : NULL,
-            recount->postponed == 0);
+            recount->postponed == 0 && model->damaged_file[0] == '\0');
         return;
     }
-    recount->model->has_uncounted_move = recount->postponed > 0;
+    model->has_uncounted_move = recount->postponed > 0;
     move_recount_later(
         recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
 }

@@ -1,6 +1,8 @@
 /* The folder is made when it is first locked, or when the first file is written. */
 #include "console/operation/state_file.h"
 
+#include "common/text.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -46,25 +48,90 @@ bool state_file_path(const char *name, char *path, size_t size, struct error *er
                error_set(error, "the path of the home directory is too long"));
 }
 
-json_t *state_file_read(const char *name, struct error *error)
+static bool state_file_json_path(const char *name, char path[PATH_MAX], struct error *error)
 {
-    char folder[PATH_MAX], path[PATH_MAX + 64];
+    char file[64];
+    text_print(file, sizeof file, "%s.json", name);
+    return state_file_path(file, path, PATH_MAX, error);
+}
+
+/* After a failure, errno is EBADMSG if the file is no JSON. */
+static json_t *state_file_load(const char *path, struct error *error)
+{
     json_error_t wrong;
-    if (!state_file_find_home(folder, sizeof folder, error))
-        return NULL;
-    snprintf(path, sizeof path, "%s/%s.json", folder, name);
     FILE *file = fopen(path, "re");
-    if (file == NULL && errno == ENOENT)
-        return json_array();
+    int reason = errno;
     if (file == NULL) {
-        error_set(error, "can't open %s: %s", path, strerror(errno));
+        error_set(error, "can't open %s: %s", path, strerror(reason));
+        errno = reason;
         return NULL;
     }
     json_t *value = json_loadf(file, 0, &wrong);
+    reason = ferror(file) ? EIO : EBADMSG;
     fclose(file);
     if (value == NULL)
         error_set(error, "%s, line %d: %s", path, wrong.line, wrong.text);
+    errno = reason;
     return value;
+}
+
+json_t *state_file_read(const char *name, struct error *error)
+{
+    char path[PATH_MAX];
+    if (!state_file_json_path(name, path, error))
+        return NULL;
+    json_t *value = state_file_load(path, error);
+    return value == NULL && errno == ENOENT ? json_array() : value;
+}
+
+json_t *state_file_open(const char *name, json_type type, int *lock)
+{
+    char path[PATH_MAX];
+    *lock = state_file_lock();
+    bool may_write = false;
+    if (state_file_json_path(name, path, NULL)) {
+        json_t *value = state_file_load(path, NULL);
+        if (value != NULL && json_typeof(value) == type)
+            return value;
+        may_write = value != NULL || errno == EBADMSG ? *lock >= 0 && state_file_set_aside(path)
+                                                      : errno == ENOENT;
+        json_decref(value);
+    }
+    if (!may_write) {
+        state_file_unlock(*lock);
+        *lock = -1;
+    }
+    return type == JSON_ARRAY ? json_array() : json_object();
+}
+
+static const char state_file_damaged[] = ".damaged";
+
+bool state_file_set_aside(const char *path)
+{
+    char name[NAME_MAX + 1], aside[PATH_MAX];
+    text_print(name, sizeof name, "%s%s", strrchr(path, '/') + 1, state_file_damaged);
+    return state_file_path(name, aside, sizeof aside, NULL) && rename(path, aside) == 0;
+}
+
+/* A rename updates the change time. */
+void state_file_find_damaged(int64_t dismissed, char *path, size_t size)
+{
+    char folder[PATH_MAX];
+    DIR *files = state_file_find_home(folder, sizeof folder, NULL) ? opendir(folder) : NULL;
+    path[0] = '\0';
+    for (struct dirent *entry; files != NULL && (entry = readdir(files)) != NULL;) {
+        const char *suffix = strrchr(entry->d_name, '.');
+        struct stat stat;
+        if (suffix == NULL || strcmp(suffix, state_file_damaged) != 0 ||
+            fstatat(dirfd(files), entry->d_name, &stat, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
+        if (stat.st_ctim.tv_sec * 1000 + stat.st_ctim.tv_nsec / 1000000 < dismissed)
+            unlinkat(dirfd(files), entry->d_name, 0);
+        else
+            text_print(path, size, "%s/%s", folder, entry->d_name);
+    }
+    if (files != NULL)
+        closedir(files);
 }
 
 static bool state_file_write_json(int fd, const json_t *value)

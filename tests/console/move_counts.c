@@ -207,6 +207,26 @@ Test(move_counts, resume_reports_the_loss_of_a_killed_move)
     expect_loss_until_dismissed(both_lost);
 }
 
+Test(move_counts, damaged_state_files_are_reported_until_they_are_dismissed, LONG_TEST)
+{
+    static const char *const damages[] = { "truncate -s 0 moves/*", "echo x >last_seen.json",
+        "echo {} >members.json" };
+    suspend_move(start_cluster("redis-server"));
+    kill(pid, SIGKILL);
+    finish_move();
+    const char *options = scratch_printf("-p %d", port);
+    for (size_t i = 0; i < sizeof damages / sizeof *damages; i++) {
+        cr_assert_eq(shell_run(20000, NULL, "cd $XDG_STATE_HOME/slotctl && %s", damages[i]), 0);
+        for (int run = 0; run < 2; run++)
+            cr_expect(slotctl_finds(options, "state-damaged", "warning", ""), "%s: %s", damages[i],
+                slotctl_output);
+        slotctl("%s check --dismiss", options);
+        cr_expect_not(slotctl_finds(options, "state-damaged", "warning", ""), "%s", slotctl_output);
+        if (i == 0)
+            cr_expect_eq(slotctl("%s --yes fix", options), 0, "%s", slotctl_output);
+    }
+}
+
 /* Only keys with an expiry are evicted, and none of the moved keys has one. */
 Test(move_counts, evictions_in_other_slots_are_found_after_a_killed_move, LONG_TEST)
 {
