@@ -250,11 +250,16 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
     }
 }
 
+static bool lost_keys_is_in_doubt(const struct model *model, const struct model_shard *shard)
+{
+    return shard->number < model->shard_keys_count &&
+           model->shard_keys[shard->number].missing_since != 0;
+}
+
 bool lost_keys_are_in_doubt(const struct model *model)
 {
     for (size_t i = 0; i < model->shard_count; i++)
-        if (model->shards[i].number < model->shard_keys_count &&
-            model->shard_keys[model->shards[i].number].missing_since != 0)
+        if (lost_keys_is_in_doubt(model, &model->shards[i]))
             return true;
     return false;
 }
@@ -274,7 +279,10 @@ int64_t lost_keys_count_pending(const struct model *model, const struct model_sh
  *
  * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported
  * if it lacks most of its keys, and its primary is a different process that shows no sign of having
- * received them, either from a loaded file or in its replication history. */
+ * received them, either from a loaded file or in its replication history.
+ *
+ * While a replica has the last copy, the shard has several data sets, and any of them can be lost
+ * next. Each is saved with the node that has it, and is compared by itself. */
 
 unsigned lost_keys_first_slot(const struct model_node *node)
 {
@@ -323,6 +331,11 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
 
+static bool lost_keys_stands_in(const struct model *model, int index)
+{
+    return lost_keys_find_slot_owner(model, index) != model->nodes[index];
+}
+
 /* Whether a replica was seen with writes that its primary didn't have yet when it was last seen. */
 static bool lost_keys_has_later_writes(
     const struct model_last_seen *replica, const struct model_last_seen *primary)
@@ -340,8 +353,16 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
     const struct model_node *node = model->nodes[index],
                             *owner = lost_keys_find_slot_owner(model, index);
     struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
-    if (owner == node)
+    if (owner == node) {
+        own.is_split = model_find_replica(model, index, lost_keys_stands_in) != MODEL_NOBODY;
+        own.is_refilled =
+            own.is_split && (recovery_started_empty(node) || node->last_seen.is_refilled);
         return own;
+    }
+    own.is_split = !model_node_is_lost(owner) ||
+                   (node->last_seen.is_split && strcmp(node->last_seen.replid, own.replid) == 0);
+    if (own.is_split) /* the primary has other keys by now */
+        primary.average_ttl = (node->last_seen.is_replica ? node : owner)->last_seen.average_ttl;
     if (own.average_ttl <= 0)
         own.average_ttl = primary.average_ttl > 0 ? primary.average_ttl : GUESSED_TTL_MS;
     if (own.unsaved_changes <= 0)
@@ -372,20 +393,44 @@ static const struct model_last_seen *lost_keys_find_in_role(
     return found;
 }
 
-/* When the keys of this primary's slots were last seen; NULL: never. If slotctl ran only during an
- * outage, they were seen on a replica. */
-static const struct model_last_seen *lost_keys_find_last_seen(
+/* The last sightings of the data sets in a primary's slots. Several have different histories. */
+struct lost_keys_sets {
+    const struct model_last_seen *seen[1 + MODEL_REPLICAS_MAX];
+    unsigned count;
+};
+
+/* The index of the set with this replication ID; sets->count if there is none. */
+static unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const char *replid)
+{
+    unsigned i = 0;
+    while (i < sets->count && strcmp(sets->seen[i]->replid, replid) != 0)
+        i++;
+    return i;
+}
+
+/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen on
+ * a replica. */
+static struct lost_keys_sets lost_keys_find_sets(
     const struct model *model, const struct model_node *primary)
 {
     const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
                                  *replica = lost_keys_find_in_role(model, primary, true);
-    if (owner == NULL || replica == NULL)
-        return owner != NULL ? owner : replica;
-    /* A primary that has kept running has lost nothing, but a last copy may have. */
-    bool has_more = lost_keys_has_later_writes(replica, owner) ||
-                    (strcmp(owner->run_id, primary->run_id) == 0 &&
-                        strcmp(replica->replid, owner->replid) != 0);
-    return replica->wall >= owner->wall && has_more ? replica : owner;
+    if (replica != NULL && (owner == NULL || (!owner->is_split && replica->wall >= owner->wall &&
+                                                 lost_keys_has_later_writes(replica, owner))))
+        return (struct lost_keys_sets){ { replica }, 1 };
+    struct lost_keys_sets sets = { { owner }, owner != NULL };
+    for (size_t i = 0; owner != NULL && owner->is_split && i < model->node_count; i++) {
+        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        if (!seen->is_replica || seen->wall < owner->wall ||
+            !lost_keys_has_same_slots(seen, primary))
+            continue;
+        unsigned at = lost_keys_find_history(&sets, seen->replid);
+        if (at < sets.count && lost_keys_has_later_writes(seen, sets.seen[at]))
+            sets.seen[at] = seen;
+        else if (at == sets.count && at <= MODEL_REPLICAS_MAX)
+            sets.seen[sets.count++] = seen;
+    }
+    return sets;
 }
 
 static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
@@ -465,7 +510,7 @@ static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
+        const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
         if (seen != NULL && lost_keys_has_shrunk(model, seen, node, FEW) &&
             10 * node->figures.keys < lost_keys_count_unexpired(model, seen) &&
             lost_keys_has_received(model, seen, node))
@@ -474,21 +519,43 @@ static bool lost_keys_was_flushed(const struct model *model)
     return false;
 }
 
-/* Whether a replica still has the keys, or this console is about to log their loss itself. */
-static bool lost_keys_is_pending(
-    const struct model *model, const struct model_last_seen *seen, const struct model_node *primary)
+/* The member of the primary's shard that has the most keys of this set, if that is at least half of
+ * them; otherwise MODEL_NOBODY. */
+static int lost_keys_find_holder(const struct model *model, const struct lost_keys_sets *sets,
+    unsigned set, const struct model_node *primary)
 {
     const struct model_shard *shard = &model->shards[primary->shard];
+    int holder = MODEL_NOBODY;
+    int64_t least = sets->seen[set]->keys / 2;
     for (unsigned m = 0; m < shard->member_count; m++) {
         const struct model_node *member = model->nodes[shard->members[m]];
+        unsigned own = lost_keys_find_history(sets, member->figures.replid);
         bool follows =
             member == primary || (member->figures.link_up &&
                                      strcmp(member->figures.replid, primary->figures.replid) == 0);
-        if (!follows && finding_has_figures(member) && member->figures.keys >= seen->keys / 2)
-            return true;
+        if (!follows && finding_has_figures(member) && member->figures.keys >= least &&
+            (own == set || own == sets->count)) {
+            holder = shard->members[m];
+            least = member->figures.keys + 1;
+        }
     }
-    return shard->number < model->shard_keys_count &&
-           model->shard_keys[shard->number].missing_since != 0;
+    return holder;
+}
+
+/* Whether this is more than clients may have deleted unnoticed. */
+static bool lost_keys_are_many(const struct model_last_seen *seen, int64_t missing)
+{
+    return missing > FEW && missing > seen->keys / FEW_OF;
+}
+
+/* Whether a replica had missed many of the keys that were seen. */
+static bool lost_keys_is_outdated(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *replica)
+{
+    return lost_keys_are_many(
+               seen, lost_keys_count_unexpired(model, seen) - replica->figures.keys) &&
+           (strcmp(seen->replid, replica->figures.replid) != 0 ||
+               seen->offset >= replica->figures.offset);
 }
 
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
@@ -497,8 +564,8 @@ static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
-    return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 && missing > FEW &&
-           missing > seen->keys / FEW_OF &&
+    return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 &&
+           lost_keys_are_many(seen, missing) &&
            recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing;
 }
 
@@ -514,21 +581,91 @@ static bool lost_keys_are_missing(
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
-static enum lost_keys_result lost_keys_decide(
-    const struct model *model, const struct model_node *node)
+/* Whether the primary has continued this data set. An append-only file has no replication ID. */
+static bool lost_keys_has_continued(
+    const struct model_last_seen *seen, const struct model_node *node)
 {
-    if (!lost_keys_has_answered(node))
-        return LOST_KEYS_UNDECIDED;
-    const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
-    if (seen == NULL || node->shard < 0)
-        return LOST_KEYS_NONE;
+    return strcmp(seen->replid, node->figures.replid) == 0 ||
+           strcmp(seen->replid, node->figures.replid2) == 0 ||
+           (seen == &node->last_seen && node->figures.second_offset <= 0);
+}
+
+/* Whether the primary has continued another set, which has no data in common with this one. Its
+ * number of keys then says nothing about this set. */
+static bool lost_keys_is_displaced(
+    const struct lost_keys_sets *sets, unsigned set, const struct model_node *node)
+{
+    for (unsigned other = 0; other < sets->count; other++)
+        if ((sets->seen[set]->is_refilled || sets->seen[other]->is_refilled) && other != set &&
+            lost_keys_has_continued(sets->seen[other], node))
+            return !lost_keys_has_continued(sets->seen[set], node);
+    return false;
+}
+
+/* What has become of one data set, or of all. */
+struct lost_keys_fate {
+    enum lost_keys_result result;
+    /* For LOST_KEYS_LOST: */
+    const struct model_last_seen *seen; /* the set that the report describes */
+    int64_t keys, lost; /* how many were seen, and are missing; 0 are missing after a rollback */
+    int holder;         /* an outdated last copy with the other keys; MODEL_NOBODY: there is none */
+};
+
+static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
+    const struct lost_keys_sets *sets, unsigned set, const struct model_node *node)
+{
+    const struct model_last_seen *seen = sets->seen[set];
+    struct lost_keys_fate fate = { LOST_KEYS_LOST, seen, seen->keys, 0,
+        lost_keys_find_holder(model, sets, set, node) };
     bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
                            (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
                                node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
                            lost_keys_count_rolled_back(seen, node) > 0;
-    if (!has_rolled_back && !lost_keys_are_missing(model, seen, node))
-        return LOST_KEYS_NONE;
-    return lost_keys_is_pending(model, seen, node) ? LOST_KEYS_MISSING : LOST_KEYS_LOST;
+    if (lost_keys_is_displaced(sets, set, node))
+        fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
+    else if (lost_keys_are_missing(model, seen, node))
+        fate.lost = seen->keys - lost_keys_count_left(seen, node);
+    if (fate.lost == 0 && !has_rolled_back)
+        fate.result = LOST_KEYS_NONE;
+    else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
+             (fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder)))
+        fate.result = LOST_KEYS_MISSING;
+    else if (fate.holder == MODEL_NOBODY)
+        return fate;
+    else if (lost_keys_is_outdated(model, seen, model->nodes[fate.holder]))
+        fate.lost = seen->keys - model->nodes[fate.holder]->figures.keys;
+    else
+        fate.result = LOST_KEYS_ON_REPLICA;
+    return fate;
+}
+
+/* The losses of all sets make one report, so it waits until all are decided. */
+static struct lost_keys_fate lost_keys_decide(
+    const struct model *model, const struct model_node *node)
+{
+    struct lost_keys_fate all = { lost_keys_has_answered(node) ? LOST_KEYS_NONE
+                                                               : LOST_KEYS_UNDECIDED };
+    if (all.result == LOST_KEYS_UNDECIDED || node->shard < 0)
+        return all;
+    struct lost_keys_sets sets = lost_keys_find_sets(model, node);
+    struct lost_keys_fate refill = { LOST_KEYS_NONE };
+    for (unsigned i = 0; i < sets.count; i++) {
+        struct lost_keys_fate fate = lost_keys_decide_set(model, &sets, i, node);
+        if (fate.result == LOST_KEYS_MISSING)
+            return fate;
+        if (fate.result == LOST_KEYS_LOST && fate.seen->is_refilled)
+            refill = fate;
+        else if (fate.result > all.result || (fate.result == all.result && fate.lost > all.lost))
+            all = fate;
+    }
+    if (refill.result != LOST_KEYS_LOST)
+        return all;
+    if (all.result ==
+        LOST_KEYS_LOST) { /* the other sets may overlap each other, but not this one */
+        refill.keys += all.keys;
+        refill.lost += all.lost;
+    }
+    return refill;
 }
 
 /* Whether some of the node's keys may be on the target of an open slot. */
@@ -544,44 +681,26 @@ static bool lost_keys_may_have_moved(const struct model *model, const struct mod
 static bool lost_keys_is_awaited(const struct model *model, int index)
 {
     const struct model_node *former = model->nodes[index];
-    if (former->last_seen.is_replica && lost_keys_find_slot_owner(model, index) != former)
+    if (former->last_seen.is_replica && lost_keys_stands_in(model, index))
         return false; /* it still has the keys */
     for (size_t i = 0;
-         former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++)
-        if (lost_keys_find_last_seen(model, model->nodes[i]) == &former->last_seen)
-            return lost_keys_must_wait(lost_keys_decide(model, model->nodes[i]));
+         former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++) {
+        struct lost_keys_sets sets = lost_keys_find_sets(model, model->nodes[i]);
+        for (unsigned set = 0; set < sets.count; set++)
+            if (sets.seen[set] == &former->last_seen)
+                return lost_keys_must_wait(lost_keys_decide(model, model->nodes[i]).result);
+    }
     return false;
 }
 
-bool lost_keys_is_refilled(const struct model *model, int index)
+/* The end of a report, after the name of the primary. */
+static struct finding_text lost_keys_describe_cause(
+    const struct model *model, const struct model_node *node, const struct lost_keys_fate *fate)
 {
-    const struct model_node *node = model->nodes[index];
-    int replica = recovery_find_last_copy(model, index);
-    return replica != MODEL_NOBODY && lost_keys_is_last_copy(model, replica, index) &&
-           node->figures.keys > node->last_seen.keys && recovery_started_empty(node) &&
-           (strcmp(node->run_id, node->last_seen.run_id) == 0 ||
-               model->nodes[replica]->figures.keys >= node->last_seen.keys);
-}
-
-enum lost_keys_result lost_keys_compare(const struct model *model, int index,
-    const struct model_event *known, unsigned known_count, struct model_event *loss)
-{
-    const struct model_node *node = model->nodes[index];
-    enum lost_keys_result result =
-        lost_keys_is_awaited(model, index) ? LOST_KEYS_UNDECIDED : lost_keys_decide(model, node);
-    const struct model_last_seen *seen = lost_keys_find_last_seen(model, node);
-    if (result != LOST_KEYS_LOST || seen == NULL)
-        return result;
-    char shard[16];
-    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
-    for (unsigned i = 0; i < known_count; i++)
-        if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
-            return LOST_KEYS_NONE;
-    if (!lost_keys_are_missing(model, seen, node))
-        return lost_keys_find_rollback(model, index, seen, model->merged_wall, loss)
-                   ? LOST_KEYS_LOST
-                   : LOST_KEYS_NONE;
-    struct format lost, keys, age;
+    const struct model_last_seen *seen = fate->seen;
+    struct finding_text text = { "was restarted without them, and no replica that answers still "
+                                 "has them" };
+    struct format age, keys;
     int64_t unseen = lost_keys_age(model, seen), uptime = node->figures.uptime * 1000;
     bool restarted = seen == &node->last_seen || (seen->is_replica && uptime <= unseen);
     /* A successor that has started in the meantime may have had the keys when it took over. */
@@ -589,32 +708,71 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                         : uptime <= unseen ? "took over or was restarted"
                                            : "took over";
     unseen -= restarted ? uptime : 0;
-    bool may_have_moved =
-        lost_keys_may_have_moved(model, node) && lost_keys_count_left(seen, node) > 0;
-    /* Its history ends too early. Clients may still have caused a smaller difference. */
+    if (fate->holder != MODEL_NOBODY)
+        text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
+            cause, finding_node_name(model, fate->holder).text,
+            format_keys(&keys, model->nodes[fate->holder]->figures.keys));
+    else if (!lost_keys_was_last_copy(seen, node))
+        text_print(text.text, sizeof text.text,
+            "%s without them within %s after they were last seen", cause,
+            format_duration(&age, unseen > 1000 ? unseen : 1000));
+    return text;
+}
+
+/* A shard that has come back empty is a problem, even though clients could have emptied it just
+ * before. Any other loss is one only if offsets prove it. */
+static struct model_event lost_keys_describe(
+    const struct model *model, int index, const struct lost_keys_fate *fate)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *seen = fate->seen;
+    int64_t left = fate->keys - fate->lost;
+    bool may_have_moved = lost_keys_may_have_moved(model, node) && left > 0;
     bool may_have_expired = /* their TTL may be a guess, see lost_keys_summarize */
-        seen->is_replica && 2 * lost_keys_count_left(seen, node) >= seen->keys - seen->expires;
-    bool certain = !may_have_moved && !may_have_expired &&
+        seen->is_replica && 2 * left >= seen->keys - seen->expires;
+    /* Its history ends too early. Clients may still have caused a smaller difference. */
+    bool certain = !may_have_moved && !may_have_expired && fate->holder == MODEL_NOBODY &&
                    lost_keys_shared_offset(seen, node) >= 0 &&
                    lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
     bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
                            seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
-    const char *doubt = may_have_loaded  ? ", unless they were loaded from an append-only file"
-                        : may_have_moved ? ", unless they had been migrated or deleted"
-                        : node->figures.keys >= seen->keys
-                            ? ", unless they have been restored since"
-                            : ", unless they had expired or been deleted";
-    char how[120] = "was restarted without them, and no replica that answers still has them";
-    if (!lost_keys_was_last_copy(seen, node))
-        text_print(how, sizeof how, "%s without them within %s after they were last seen", cause,
-            format_duration(&age, unseen > 1000 ? unseen : 1000));
-    *loss = lost_keys_event(&node->id, model->merged_wall, certain);
-    text_print(loss->text, sizeof loss->text, "%shas lost %s of %s%s: %s %s", shard,
-        format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
-        format_keys(&keys, seen->keys), certain ? "" : doubt, finding_node_name(model, index).text,
-        how);
+    bool may_be_restored = node->figures.keys >= fate->lost && left == 0;
+    bool is_emptied =
+        left == 0 && !may_have_loaded && !may_be_restored && seen->keys > seen->expires;
+    const char *doubt = may_have_loaded   ? ", unless they were loaded from an append-only file"
+                        : may_have_moved  ? ", unless they had been migrated or deleted"
+                        : may_be_restored ? ", unless they have been restored since"
+                                          : ", unless they had expired or been deleted";
+    struct format lost, keys;
+    struct model_event loss = lost_keys_event(&node->id, model->merged_wall, certain || is_emptied);
+    text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s",
+        model->shards[node->shard].letter, format_count(&lost, fate->lost),
+        format_keys(&keys, fate->keys), certain ? "" : doubt, finding_node_name(model, index).text,
+        lost_keys_describe_cause(model, node, fate).text);
+    return loss;
+}
+
+enum lost_keys_result lost_keys_compare(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    if (lost_keys_is_awaited(model, index))
+        return LOST_KEYS_UNDECIDED;
+    struct lost_keys_fate fate = lost_keys_decide(model, node);
+    if (fate.result != LOST_KEYS_LOST)
+        return fate.result;
+    char shard[16];
+    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
+    for (unsigned i = 0; i < known_count; i++)
+        if (known[i].wall > fate.seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
+            return LOST_KEYS_NONE;
+    if (fate.lost == 0)
+        return lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)
+                   ? LOST_KEYS_LOST
+                   : LOST_KEYS_NONE;
+    *loss = lost_keys_describe(model, index, &fate);
     return LOST_KEYS_LOST;
 }
 

@@ -17,9 +17,10 @@ bool lost_keys_are_in_doubt(const struct model *model);
 int64_t lost_keys_count_pending(const struct model *model, const struct model_shard *shard);
 
 enum lost_keys_result {
-    LOST_KEYS_NONE,      /* or none that is distinguishable from deletions by clients */
-    LOST_KEYS_UNDECIDED, /* the comparison has to be repeated later */
-    LOST_KEYS_MISSING,   /* the same, but keys are missing now */
+    LOST_KEYS_NONE,       /* or none that is distinguishable from deletions by clients */
+    LOST_KEYS_UNDECIDED,  /* the comparison has to be repeated later */
+    LOST_KEYS_MISSING,    /* the same, but keys are missing now */
+    LOST_KEYS_ON_REPLICA, /* the missing keys are on a last copy, and are saved in its last_seen */
     LOST_KEYS_LOST,
 };
 static inline bool lost_keys_must_wait(enum lost_keys_result result)
@@ -39,14 +40,11 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
 /* The keys and offsets of a node that answers. If it stands in for its primary in that way, its
  * average_ttl and unsaved_changes are estimates for that primary. */
 struct model_last_seen lost_keys_summarize(const struct model *model, int index);
-/* Compares what a primary has with last_seen of the node that had its slots, which may be of any
- * age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
+/* Compares what a primary has with last_seen of the node that had its slots, and of any last copy.
+ * These may be of any age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
  * again. */
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
-/* Whether a primary that has restarted empty has more new keys than it was last seen with, while a
- * replica has all the old ones. Either set may be lost next, so both have to be saved. */
-bool lost_keys_is_refilled(const struct model *model, int index);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
 /* Dismisses all losses so far. */

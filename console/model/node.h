@@ -203,6 +203,8 @@ struct model_last_seen {
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
     bool is_replica;  /* the slots are those of its primary, which was down or had lost data */
     bool had_surplus; /* see model_has_surplus */
+    bool is_split;    /* the node was a last copy, or the primary of one, so their data differed */
+    bool is_refilled; /* that primary had restarted empty, so none of its data was from the copy */
     enum model_saving saving;
 };
 

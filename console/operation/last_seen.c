@@ -49,6 +49,8 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .slots_crc = (unsigned)json_integer_value(json_object_get(json, "slots_crc")),
         .is_replica = json_is_true(json_object_get(json, "is_replica")),
         .had_surplus = json_is_true(json_object_get(json, "had_surplus")),
+        .is_split = json_is_true(json_object_get(json, "is_split")),
+        .is_refilled = json_is_true(json_object_get(json, "is_refilled")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
     text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
@@ -80,10 +82,10 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     enum model_saving saving = model_node_saving(node);
     bool has_surplus = model_has_surplus(model, node) || model_had_surplus(model, node);
     /* A last copy counts only if it was seen as recently as its primary. */
-    bool is_last_copy = owner != node && !model_node_is_lost(owner);
-    if (!is_last_copy && strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
-        seen->saved_at == figures->saved_at && seen->had_surplus == has_surplus &&
-        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
+    if (!now.is_split && !seen->is_split && strcmp(seen->run_id, node->run_id) == 0 &&
+        seen->saving == saving && seen->saved_at == figures->saved_at &&
+        seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
+        lost_keys_has_same_slots(seen, owner) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         now.average_ttl / 2 <= seen->average_ttl && seen->average_ttl / 2 <= now.average_ttl &&
@@ -93,8 +95,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack(
-                   "{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:i,s:I}",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
+                         "s:i,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -103,8 +105,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
                    (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
-                   has_surplus, "saving", (int)saving, "saved_at",
-                   (json_int_t)figures->saved_at)) == 0;
+                   has_surplus, "is_split", now.is_split, "is_refilled", now.is_refilled, "saving",
+                   (int)saving, "saved_at", (json_int_t)figures->saved_at)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -363,10 +365,9 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
         bool is_deferred = result == LOST_KEYS_LOST && losses.count == MODEL_LOSSES_MAX;
         if (result == LOST_KEYS_LOST)
             last_seen_add_loss(&losses, &loss);
-        model->nodes[i]->has_pending_loss = result == LOST_KEYS_MISSING;
-        bool must_wait = lost_keys_must_wait(result) &&
-                         !(result == LOST_KEYS_MISSING && lost_keys_is_refilled(model, i));
-        if (!must_wait && !is_deferred) /* it is found again after a dismissal */
+        model->nodes[i]->has_pending_loss =
+            result == LOST_KEYS_MISSING || result == LOST_KEYS_ON_REPLICA;
+        if (!lost_keys_must_wait(result) && !is_deferred) /* it is found again after a dismissal */
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);

@@ -472,7 +472,7 @@ Test(console_recovery, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
     const char *keys = scratch_printf("%lld keys", (long long)node_integer(target, "DBSIZE"));
     node_kill(target);
     node_restart(target);
-    cr_expect(wait_for(20000, slotctl_finds(options, "keys-lost", "warning", keys)), "%s",
+    cr_expect(wait_for(20000, slotctl_finds(options, "keys-lost", "problem", keys)), "%s",
         slotctl_output);
     slotctl("%s -n backup %s/backup", options, scratch_folder());
     cr_expect(slotctl_printed("Keep your earlier backups"), "%s", slotctl_output);
@@ -497,7 +497,7 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST
     node_restart(primary);
     cluster_wait_ok(cluster, 60000);
     for (int run = 0; run < 2; run++)
-        cr_expect(slotctl_finds(options, "keys-lost", "warning", keys), "%s", slotctl_output);
+        cr_expect(slotctl_finds(options, "keys-lost", "problem", keys), "%s", slotctl_output);
     slotctl("%s --yes fix", options);
     cr_expect(slotctl_printed("has lost"), "%s", slotctl_output);
 
@@ -507,7 +507,7 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST
     cr_assert_eq(flock(lock, LOCK_EX), 0);
     slotctl("%s check --dismiss", options);
     close(lock);
-    cr_expect(slotctl_finds(options, "keys-lost", "warning", keys), "%s", slotctl_output);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", keys), "%s", slotctl_output);
 
     slotctl("%s check --dismiss", options);
     slotctl("%s check", options);
@@ -528,7 +528,7 @@ Test(console_recovery, a_loss_is_reported_after_the_old_primary_has_been_forgott
     struct node *successor = cluster_add_node(cluster, NULL);
     node_expect(successor, "OK", "CLUSTER ADDSLOTSRANGE 0 8191");
     node_expect(other, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(successor));
-    expect_found(node_port(other), "keys-lost", "warning", "has lost 900 of 900 keys");
+    expect_found(node_port(other), "keys-lost", "problem", "has lost 900 of 900 keys");
     slotctl("%s check --dismiss", options);
     cr_expect(slotctl_printed("dismissing: shard"), "%s", slotctl_output);
     slotctl("%s check", options);
@@ -548,7 +548,7 @@ Test(console_recovery, a_dismissal_in_the_future_hides_no_loss, CASE_TEST)
         0);
     node_kill(primary);
     node_restart(primary);
-    expect_found(port, "keys-lost", "warning", "has lost 900 of 900 keys");
+    expect_found(port, "keys-lost", "problem", "has lost 900 of 900 keys");
 }
 
 Test(console_recovery, losses_that_do_not_fit_in_the_list_are_reported_later, CASE_TEST)
@@ -563,7 +563,7 @@ Test(console_recovery, losses_that_do_not_fit_in_the_list_are_reported_later, CA
     }
     expect_found(port, "keys-lost", "warning", "lists only 16 losses");
     slotctl("-p %d check --dismiss", port);
-    expect_found(port, "keys-lost", "warning", "has lost");
+    expect_found(port, "keys-lost", "problem", "has lost");
     cr_expect_not(slotctl_printed("lists only"), "%s", slotctl_output);
 }
 

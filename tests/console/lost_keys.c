@@ -1,0 +1,107 @@
+/* While a replica has the last copy, its primary collects new keys. Separate runs of slotctl report
+ * the loss of either set. The servers are Redis, because a slotd replica would take over at once. */
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+
+TestSuite(lost_keys, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+static struct cluster *cluster;
+static struct node *primary, *replica;
+
+static void start_with_keys(int keys)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    primary = cluster->nodes[0];
+    replica = cluster->nodes[1];
+    cluster_fill(cluster, "old", keys);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+}
+
+static void restart_primary(void)
+{
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+}
+
+static void synchronize(void)
+{
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_in_sync(replica, primary));
+}
+
+/* Expects this report, and no other; NULL: none. Then dismisses it for good. */
+static void expect_loss(const char *text)
+{
+    slotctl("-p %d check", node_port(primary));
+    const char *first = strstr(slotctl_output, "shard A has lost");
+    if (text == NULL) {
+        cr_expect_null(first, "%s", slotctl_output);
+        return;
+    }
+    cr_assert(
+        first != NULL && slotctl_printed(text) && strstr(first + 1, "shard A has lost") == NULL,
+        "%s", slotctl_output);
+    slotctl("-p %d check --dismiss", node_port(primary));
+    expect_loss(NULL);
+}
+
+static void split(int old_keys, int new_keys)
+{
+    start_with_keys(old_keys);
+    expect_loss(NULL);
+    restart_primary();
+    cluster_fill(cluster, "new", new_keys);
+    expect_loss(NULL);
+}
+
+Test(lost_keys, each_of_two_data_sets_is_reported_when_it_is_lost, LONG_TEST)
+{
+    split(900, 300);
+    restart_primary();
+    expect_loss("has lost 300 of 300 keys");
+    synchronize();
+    expect_loss("has lost 900 of 900 keys");
+}
+
+Test(lost_keys, two_data_sets_that_are_lost_together_are_added_up, LONG_TEST)
+{
+    split(300, 900);
+    restart_primary();
+    synchronize();
+    expect_loss("has lost 1,200 of 1,200 keys");
+}
+
+Test(lost_keys, a_takeover_by_a_larger_last_copy_loses_the_new_keys, LONG_TEST)
+{
+    split(900, 300);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_in_sync(primary, replica));
+    expect_loss("has lost 300 of 300 keys");
+}
+
+Test(lost_keys, new_keys_from_a_file_do_not_hide_the_loss_of_the_last_copy, LONG_TEST)
+{
+    split(900, 800);
+    node_expect(primary, "OK", "SAVE");
+    restart_primary();
+    expect_loss(NULL);
+    synchronize();
+    expect_loss("has lost 900 of 900 keys");
+}
+
+Test(lost_keys, keys_that_the_last_copy_lacks_are_reported_at_once, LONG_TEST)
+{
+    start_with_keys(900);
+    cluster_fill(cluster, "later", 300);
+    expect_loss(NULL);
+    restart_primary();
+    expect_loss("has lost 300 of 1,200 keys");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_in_sync(primary, replica));
+    expect_loss(NULL);
+}
