@@ -33,6 +33,11 @@
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
  *
+ * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
+ * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling with
+ * a higher offset does. That sibling may be cut off from the voters, so this ends four node timeouts
+ * after a majority has become reachable.
+ *
  * A replica first applies all writes of its primary that it has received.
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
@@ -58,6 +63,7 @@ enum {
     FAST_RANDOM = 50,
     SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
     REQUEST_AGAIN = 500,
+    ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     IN_VAIN = 1000,     /* after two requests there should be enough votes */
     TIMEOUT_MIN = 2000, /* an election lasts two node timeouts, but at least this long */
 };
@@ -173,8 +179,9 @@ static void election_schedule(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election *election = &cluster->election;
-    *election =
-        (struct election){ .epoch = election->epoch, .logged_reason = election->logged_reason };
+    *election = (struct election){ .epoch = election->epoch,
+        .yields_since = election->yields_since,
+        .logged_reason = election->logged_reason };
     election->rank =
         election_is_manual(cluster) ? 0 : election_get_rank(cluster, replication->offset);
     election->start_time = election->scheduled = cluster->now;
@@ -244,6 +251,36 @@ static bool election_awaits_sibling(const struct cluster *cluster)
     return false;
 }
 
+/* Whether a sibling with more data is standing for election. Unless the primary has lost its data,
+ * that includes the pause between two attempts. */
+static bool election_has_better_candidate(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    int64_t silence = ASKING + (replication->primary_lost_data ? 0 : election_get_timeout(cluster));
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (election_is_sibling(cluster, node) && node->offset > replication->offset &&
+            node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
+            link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL))
+            return true;
+    }
+    return false;
+}
+
+static bool election_yields(struct cluster *cluster, const struct cluster_replication *replication)
+{
+    struct election *election = &cluster->election;
+    if (cluster->manual_failover.deadline != 0 ||
+        !election_has_better_candidate(cluster, replication))
+        return false;
+    if (election->yields_since == 0 || election->yields_since < cluster->health.minority_time)
+        election->yields_since = cluster->now;
+    if (cluster->now - election->yields_since > 2 * election_get_timeout(cluster))
+        return false;
+    election_log_reason(cluster, "Another replica has more data, and is asking for votes.");
+    return true;
+}
+
 static void election_request_votes(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
@@ -310,10 +347,13 @@ static void election_continue(
 {
     struct election *election = &cluster->election;
     bool must_force = replication->primary_lost_data && !election->forced;
-    if (epoch_highest_claim(cluster) >= election->epoch)
-        election_begin(cluster);
-    else if (election->votes >= health_get_majority(cluster))
+    bool is_superseded = epoch_highest_claim(cluster) >= election->epoch;
+    if (!is_superseded && election->votes >= health_get_majority(cluster))
         election_win(cluster);
+    else if (election_yields(cluster, replication))
+        return;
+    else if (is_superseded)
+        election_begin(cluster);
     else if (must_force || cluster->now - election->last_request >= REQUEST_AGAIN)
         election_request_votes(cluster);
 }
@@ -327,6 +367,7 @@ void election_check(struct cluster *cluster)
         replication = cluster->host.replication(cluster->host.context);
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
         election_log_reason(cluster, NULL);
+        election->yields_since = 0;
         return;
     }
     if (!replication.has_data) {
@@ -342,10 +383,16 @@ void election_check(struct cluster *cluster)
             "'cluster-replica-validity-factor' configuration option.");
         return;
     }
-    /* A primary without its data would begin to serve clients in a pause between two elections. */
+    /* In a pause between two elections, a primary without its data would begin to serve clients,
+     * and a sibling with less data would ask for votes. */
     if (cluster->now - election->start_time >
-        (replication.primary_lost_data ? timeout : timeout * 2))
-        election_schedule(cluster, &replication);
+        (replication.primary_lost_data ? timeout : timeout * 2)) {
+        if (election->requested && cluster->now - election->last_request < ASKING &&
+            !election_yields(cluster, &replication))
+            election_begin(cluster);
+        else
+            election_schedule(cluster, &replication);
+    }
     if (election->requested) {
         if (cluster->now - election->start_time <= timeout)
             election_continue(cluster, &replication);
@@ -357,6 +404,7 @@ void election_check(struct cluster *cluster)
     if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&
+             !election_yields(cluster, &replication) &&
              (cluster->now >= election->start_time ||
                  election_may_start_early(cluster, &replication)))
         election_begin(cluster);

@@ -12,6 +12,7 @@ struct election {
     int64_t start_time;      /* when it starts or has started; 0: there was none */
     int64_t fast_start_time; /* the earlier start after a crash; 0: not chosen yet */
     int64_t last_request;    /* when votes were last asked for */
+    int64_t yields_since;    /* when it began to wait for a better candidate; 0: it hasn't */
     bool requested;          /* votes have been asked for */
     bool forced;             /* the last request was made although the primary is up */
     unsigned votes, rank;

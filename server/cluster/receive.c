@@ -251,6 +251,7 @@ static void receive_publish(struct cluster *cluster, struct incoming *in)
 
 static void receive_auth_request(struct cluster *cluster, struct incoming *in)
 {
+    in->sender->candidate_time = cluster->now;
     if (in->sender->primary == cluster->myself) {
         lease_contested(cluster, in->message);
         if ((in->message->message_flags & MESSAGE_FORCE_VOTE) != 0)

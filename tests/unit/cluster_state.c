@@ -411,6 +411,48 @@ Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once,
     }
 }
 
+/* Node 0 returns without its data while the other primaries are down. Of its replicas, 6 is behind
+ * 3. */
+static struct sim *begin_election_without_voters(uint64_t seed)
+{
+    struct sim *sim = sim_create_formed(9, 3, seed);
+    sim_isolate(sim, 6);
+    sim_run(sim, 1000);
+    for (unsigned node = 0; node < 3; node++)
+        sim_kill(sim, node);
+    sim_heal(sim);
+    sim_lose_data(sim, 0);
+    sim_start(sim, 0);
+    cr_assert_lt(sim_offset(sim, 6), sim_offset(sim, 3));
+    sim_run(sim, 3000 + (int64_t)sim_random(sim, 8 * SIM_TIMEOUT));
+    return sim;
+}
+
+Test(cluster_state, the_best_replica_wins_when_the_voters_return_late, SHORTENED_TEST)
+{
+    for (uint64_t seed = (uint64_t)test_amount(40, 10); seed > 0; seed--) {
+        struct sim *sim = begin_election_without_voters(seed);
+        sim_start(sim, 1);
+        sim_start(sim, 2);
+        cr_assert(sim_run_until(sim, old_primary_follows, NULL, 30000), "seed %" PRIu64, seed);
+        cr_assert(sim_owns_slots(sim, 3), "seed %" PRIu64, seed);
+        sim_free(sim);
+    }
+}
+
+Test(cluster_state, a_replica_does_not_wait_forever_for_a_better_one_that_gets_no_votes)
+{
+    struct sim *sim = begin_election_without_voters(1);
+    for (unsigned voter = 1; voter < 3; voter++) {
+        sim_start(sim, voter);
+        sim_cut(sim, voter, 3, true);
+        sim_cut(sim, 3, voter, true);
+    }
+    cr_assert(sim_run_until(sim, old_primary_follows, NULL, 5 * SIM_TIMEOUT));
+    cr_assert(sim_owns_slots(sim, 6));
+    sim_free(sim);
+}
+
 static bool first_four_are_replaced(struct sim *sim, void *context)
 {
     for (unsigned node = 0; node < 4; node++)
