@@ -448,7 +448,12 @@ static bool data_set_check_library(struct bytes code, struct error *error)
     return library != NULL;
 }
 
-bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error)
+static bool data_set_continues_check(void *context, uint64_t offset)
+{
+    return !atomic_load(&stopped);
+}
+
+bool data_set_check_rdb(const char *path, bool whole, uint64_t *keys, struct error *error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -459,7 +464,9 @@ bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error)
         .verify = config_is(CONFIG_RDBCHECKSUM),
         .any_version = config_number(CONFIG_RDB_VERSION_CHECK) == CONFIG_ALL_VERSIONS,
         .repair = true };
-    struct rdb_load_options load = { .check = CHECK_BYTES, .function = data_set_check_library };
+    struct rdb_load_options load = { .check = whole ? UINT64_MAX : CHECK_BYTES,
+        .progress = data_set_continues_check,
+        .function = data_set_check_library };
     struct rdb_load_result result;
     rdb_reader_init(&reader, &options);
     bool ok = rdb_load(store, &reader, &load, &result, error);

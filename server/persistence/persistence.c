@@ -279,7 +279,7 @@ static void persistence_keep_newer_dump(void)
     struct error ignored;
     uint64_t keys = 0;
     if (stat(path, &status) == 0 && clock_ms_of(status.st_mtim) > data_set_current_ms() &&
-        (!data_set_check_rdb(path, &keys, &ignored) || keys > data_set_count_keys())) {
+        (!data_set_check_rdb(path, false, &keys, &ignored) || keys > data_set_count_keys())) {
         persistence_name_copy(name, clock_ms_of(status.st_mtim));
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,

@@ -1,6 +1,6 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
- * to a file first: the old data is deleted only when the whole snapshot is here, and its beginning
- * has been read without an error. A version that this server does not know is detected from the
+ * to a file first: the old data is deleted only when the whole snapshot is here, and
+ * has been read once without an error. A version that this server does not know is detected from the
  * first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved first:
  * this may be the last one. */
 #include "server/replication/full_sync.h"
@@ -157,9 +157,8 @@ static bool full_sync_receive(struct transfer *transfer)
     }
 }
 
-/* *keys: in the snapshot. */
 static enum full_sync_result full_sync_receive_file(
-    struct primary_socket *socket, uint64_t *keys, struct error *error)
+    struct primary_socket *socket, struct error *error)
 {
     struct transfer transfer = { .socket = socket, .error = error };
     transfer.file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
@@ -176,7 +175,7 @@ static enum full_sync_result full_sync_receive_file(
         return transfer.is_unreadable ? FULL_SYNC_UNREADABLE : FULL_SYNC_BROKEN;
     log_write(LOG_NOTICE, "Received %lld bytes of data from the primary in %.3f seconds",
         (long long)transfer.received, (double)(clock_monotonic_ms() - start) / 1000);
-    return data_set_check_rdb(path, keys, error) ? FULL_SYNC_DONE : FULL_SYNC_UNREADABLE;
+    return FULL_SYNC_DONE;
 }
 
 /* ---- Loading ---- */
@@ -286,8 +285,12 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     int *database, struct error *error)
 {
     uint64_t keys = 0;
-    enum full_sync_result result = full_sync_receive_file(socket, &keys, error);
+    enum full_sync_result result = full_sync_receive_file(socket, error);
     full_sync_set_loading(&socket->transport);
+    /* A replica without keys has nothing to lose, and saves the time to read the file twice. */
+    if (result == FULL_SYNC_DONE &&
+        !data_set_check_rdb(path, data_set_count_keys() > 0, &keys, error))
+        result = FULL_SYNC_UNREADABLE;
     struct origin origin = { 0 };
     if (result == FULL_SYNC_DONE)
         origin_read(path, &origin);
