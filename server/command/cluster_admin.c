@@ -12,6 +12,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
 #include "server/migration/slot_job.h"
+#include "server/replication/primary_link.h"
 #include "server/request/pause.h"
 
 #include "common/memory.h"
@@ -257,6 +258,8 @@ static void cluster_admin_run_replicate(
 {
     if (cluster_admin_pause_writes(job, cluster))
         job->ok = cluster_replicate(cluster, job->id, now, &job->error);
+    if (job->ok) /* the primary may be the same as before */
+        primary_link_retry();
 }
 
 void cluster_admin_replicate(struct call *call)

@@ -11,7 +11,10 @@
  *   A snapshot can't be read or loaded.              After 1 s, 2 s, 4 s and so on up to a minute:
  *                                                    a snapshot is costly for the primary.
  *   The primary has sent an unknown command.         When there is a new target.
- *   Any other failure.                               After a second. */
+ *   Any other failure.                               After a second.
+ *
+ * In a cluster, any pause ends when the primary reconnects to the bus, because it may have restarted
+ * without its data; and after CLUSTER REPLICATE. */
 #include "server/replication/primary_link.h"
 
 #include "server/config/config.h"
@@ -46,6 +49,8 @@ static struct store *store;
 static struct journal *journal;
 static int first_database;
 static int wake = -1; /* an eventfd: there is a new target or timeout, or the thread has to end */
+
+static atomic_bool is_retry_due; /* set by any thread, cleared before each attempt */
 
 /* Guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -371,13 +376,14 @@ static void *primary_link_run(void *arg)
         primary_link_take_target(&link);
         while (link.target.host[0] && role_generation() == link.target.generation) {
             struct error error = { "" };
+            atomic_store(&is_retry_due, false);
             enum end end = primary_link_connect(&link, &error);
             primary_link_log_failure(&link, end, &error);
             primary_socket_sleep(
-                wake, link.target.generation, primary_link_retry_delay(&link, end));
+                wake, link.target.generation, primary_link_retry_delay(&link, end), &is_retry_due);
         }
         if (!primary_link_is_stopping())
-            primary_socket_sleep(wake, link.target.generation, -1);
+            primary_socket_sleep(wake, link.target.generation, -1, NULL);
     }
     applier_free(&link.stream.applier);
     buffer_free(&link.stream.out);
@@ -391,6 +397,12 @@ static void primary_link_wake(void)
     uint64_t one = 1;
     if (write(wake, &one, sizeof(one)) < 0)
         return; /* the eventfd's counter is full: the thread wakes anyway */
+}
+
+void primary_link_retry(void)
+{
+    atomic_store(&is_retry_due, true);
+    primary_link_wake();
 }
 
 static bool primary_link_timeout_changed(enum config_id id, struct error *error)

@@ -14,6 +14,8 @@ void primary_link_open(struct store *store, struct journal *journal, int databas
 /* role.c has a new target. Starts the thread if it is needed for the first time, else wakes it.
  * replica: this node has a primary. Any thread. */
 void primary_link_retarget(uint64_t generation, bool replica);
+/* Ends the pause between two attempts, even if the thread has given up. Any thread. */
+void primary_link_retry(void);
 /* Ends the thread and waits for it. */
 void primary_link_stop(void);
 

@@ -32,10 +32,10 @@ static atomic_bool killed; /* only written under it: see primary_socket_is_kille
 
 static atomic_bool looks_up; /* see primary_socket_looks_up_name */
 
-void primary_socket_sleep(int wake, uint64_t generation, int64_t ms)
+void primary_socket_sleep(int wake, uint64_t generation, int64_t ms, const atomic_bool *ends)
 {
     int64_t end = clock_monotonic_ms() + ms;
-    while (role_generation() == generation) {
+    while (role_generation() == generation && !(ends && atomic_load(ends))) {
         int64_t left = end - clock_monotonic_ms();
         if (ms >= 0 && left <= 0)
             return;

@@ -6,6 +6,7 @@
 #include "common/buffer.h"
 #include "common/error.h"
 #include "server/transport/transport.h"
+#include <stdatomic.h>
 #include <sys/types.h>
 
 enum {
@@ -31,8 +32,8 @@ enum primary_input {
 int primary_socket_timeout_ms(void); /* repl-timeout */
 
 /* Sleeps until the target of this generation changes, but at most this long; -1: without a limit.
- * wake: the thread's eventfd. */
-void primary_socket_sleep(int wake, uint64_t generation, int64_t ms);
+ * wake: the thread's eventfd. The sleep also ends when *ends is true; it may be NULL. */
+void primary_socket_sleep(int wake, uint64_t generation, int64_t ms, const atomic_bool *ends);
 
 /* Tries all addresses of the host, each for repl-timeout or ten seconds, whichever is shorter. With
  * tls-replication, the handshake follows, for as long again. */

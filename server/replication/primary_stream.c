@@ -130,7 +130,7 @@ static enum applier_result primary_stream_apply_rest(
     while ((result == APPLY_WAIT || result == APPLY_PAUSED) && clock_monotonic_ms() < end) {
         if (result == APPLY_WAIT) {
             busy_script_end_readers();
-            primary_socket_sleep(stream->socket->wake, stream->socket->generation, RETRY_MS);
+            primary_socket_sleep(stream->socket->wake, stream->socket->generation, RETRY_MS, NULL);
         }
         result = applier_run(
             &stream->applier, &stream->socket->input, stream->socket->generation, error);
@@ -167,7 +167,7 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
             busy_script_end_readers();
         stream->applier.ignores_pause = result == APPLY_PAUSED && primary_stream_has_failed();
         if (result == APPLY_PAUSED && input->len > PAUSED_INPUT_MAX) {
-            primary_socket_sleep(stream->socket->wake, stream->socket->generation, PAUSED_MS);
+            primary_socket_sleep(stream->socket->wake, stream->socket->generation, PAUSED_MS, NULL);
             stream->received_ms = clock_monotonic_ms();
             continue;
         }

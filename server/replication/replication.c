@@ -128,6 +128,7 @@ void replication_check_connection(uint64_t primary_offset)
     if ((primary_offset <= reach || !primary_link_is_up()) && primary_socket_break_stalled())
         log_write(LOG_NOTICE, "Reconnecting to the primary, because it is reachable on the cluster "
                               "bus but does not answer on the replication connection");
+    primary_link_retry();
 }
 
 /* ---- Start and end ---- */

@@ -258,6 +258,41 @@ Test(last_copy_replica, replica_that_was_away_does_not_take_over)
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 }
 
+/* The primary gets a key in a database that the replica lacks. It comes last in a snapshot. */
+Test(last_copy_replica, replica_keeps_its_keys_if_it_cannot_load_the_end_of_a_snapshot, LONG_TEST)
+{
+    struct node *primary = node_start("rdbcompression no\n"),
+                *replica = node_start_replica(primary, "databases 2\n");
+    node_expect(primary, "*", "SETRANGE large 17000000 x");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "SELECT 3");
+    node_expect(primary, "OK", "SET other 1");
+    wait_until(20000, node_log_has(replica, "the file has data in database 3"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
+}
+
+Test(last_copy_replica, replica_that_has_given_up_tries_again_and_replaces_an_empty_primary,
+    VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(1, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_stop(primary);
+    node_set_program(primary, node_find_peer("redis"));
+    node_restart(primary);
+    cluster_form(cluster, CLUSTER_BY_COMMANDS);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "1", "VADD vectors VALUES 2 1 2 element");
+    wait_until(20000, node_log_has(replica, "Replication has stopped"));
+    int64_t attempts = node_info_number(primary, "sync_partial_ok");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, node_info_number(primary, "sync_partial_ok") > attempts);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
+}
+
 /* The command takes effect when nodes.conf is saved. A key that arrives before that would be
  * deleted from its source, and then here. */
 Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, VARIANT_TEST)
