@@ -33,6 +33,9 @@ struct changed_keys_question {
     int64_t offset; /* at which the command begins */
     uint64_t database;
     char name[COMMAND_NAME_MAX];
+    uint64_t other_database; /* that it names, if it is a renamed MOVE or COPY */
+    struct buffer other_key; /* owned; the key in that database */
+    const char *original;    /* which of the two it would be */
 };
 
 struct changed_keys {
@@ -123,6 +126,42 @@ static void changed_keys_write_name(char *name, const struct bytes *argv, size_t
     text_to_lower(name);
 }
 
+static void changed_keys_free_question(struct changed_keys_question *question)
+{
+    buffer_free(&question->other_key);
+    free(question);
+}
+
+/* The key that a MOVE or COPY with these arguments would write to another database; or NULL. */
+static const struct bytes *changed_keys_find_other_key(
+    const struct bytes *argv, size_t argc, uint64_t *database)
+{
+    if (argc == 3)
+        return number_parse_unsigned(argv[2], database) ? &argv[1] : NULL;
+    const struct bytes *key = NULL;
+    for (size_t i = 3; i + 1 < argc; i++)
+        if (bytes_is(argv[i], "db") && number_parse_unsigned(argv[i + 1], database))
+            key = &argv[2];
+    return key;
+}
+
+/* COMMAND INFO has the original name of a renamed command. */
+static void changed_keys_on_name(void *context, struct client_answer *answer)
+{
+    struct changed_keys *feed = context;
+    const struct changed_keys_question *question = STAILQ_FIRST(&feed->questions);
+    const redisReply *rows = answer->reply;
+    struct bytes name;
+    if (answer->error != NULL)
+        changed_keys_fail_here(feed, "slotctl can't tell which command %.60s is: %.150s",
+            question->name, answer->error);
+    if (!feed->failed && rows->elements > 0 && rows->element[0]->elements > ROW_NAME &&
+        reply_text(rows->element[0]->element[ROW_NAME], &name) &&
+        bytes_is(name, question->original))
+        feed->receiver.key(feed->receiver.context, question->other_database,
+            buffer_bytes(&question->other_key), false);
+}
+
 static void changed_keys_on_keys(void *context, struct client_answer *answer)
 {
     struct changed_keys *feed = context;
@@ -135,19 +174,26 @@ static void changed_keys_on_keys(void *context, struct client_answer *answer)
     for (size_t i = 0; !feed->failed && i < answer->reply->elements; i++)
         if (reply_text(answer->reply->element[i], &name))
             feed->receiver.key(feed->receiver.context, question->database, name, false);
-    free(question);
+    changed_keys_free_question(question);
 }
 
 static void changed_keys_ask_for_keys(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)
 {
-    struct changed_keys_question *question = memory_alloc(sizeof *question);
+    struct changed_keys_question *question = memory_alloc_zeroed(1, sizeof *question);
     struct bytes *words = memory_alloc((argc + 2) * sizeof *words);
     question->offset = feed->parsed;
     question->database = feed->database;
     changed_keys_write_name(question->name, argv, 1);
     STAILQ_INSERT_TAIL(&feed->questions, question, link);
     words[0] = BYTES("COMMAND");
+    const struct bytes *other = changed_keys_find_other_key(argv, argc, &question->other_database);
+    if (other != NULL) {
+        question->original = argc == 3 ? "move" : "copy";
+        buffer_append(&question->other_key, other->data, other->len);
+        client_node_send(feed->node, (struct bytes[]){ words[0], BYTES("INFO"), argv[0] }, 3,
+            SILENCE_MS, changed_keys_on_name, feed);
+    }
     words[1] = BYTES("GETKEYS");
     memcpy(words + 2, argv, argc * sizeof *argv);
     client_node_send(feed->node, words, argc + 2, SILENCE_MS, changed_keys_on_keys, feed);
@@ -406,7 +452,7 @@ void changed_keys_free(struct changed_keys *feed)
         return;
     while ((question = STAILQ_FIRST(&feed->questions)) != NULL) {
         STAILQ_REMOVE_HEAD(&feed->questions, link);
-        free(question);
+        changed_keys_free_question(question);
     }
     event_free(feed->timer);
     full_sync_free(feed->sync);

@@ -673,3 +673,25 @@ Test(console_follow, a_slot_whose_move_was_given_up_is_copied_again, CASE_TEST)
     finish_import();
     node_expect(from, "one", "GET {a}1");
 }
+
+Test(console_follow, a_renamed_move_or_copy_is_followed_to_its_database, LONG_TEST)
+{
+    static const char *const programs[] = { NULL, "redis-server" };
+    start_single_target();
+    struct node *node = target->nodes[0];
+    node_stop(node);
+    node_add_config(node, "cluster-databases 4\n");
+    node_restart(node);
+    for (int i = 0; i < 2; i++) {
+        struct node *source = node_start_program(
+            programs[i], "rename-command move mv\nrename-command copy cp\n%s", quick_sync);
+        node_expect(source, "OK", "MSET a%d 1 b%d 2", i, i);
+        start_import(source, "--replace");
+        wait_until_following();
+        node_expect(source, "1", "mv a%d 2", i);
+        node_expect(source, "1", "cp b%d c%d DB 2", i, i);
+        finish_import();
+        node_expect(node, "OK", "SELECT 2");
+        cr_expect_eq(node_integer(node, "DBSIZE"), 2 * (i + 1), "%s", node_program(source));
+    }
+}
