@@ -111,6 +111,7 @@ struct model_figures {
     bool rewrite_failed;                   /* the last rewrite of the AOF, which is enabled */
     bool lacks_config_file;                /* what CONFIG SET changes is lost in a restart */
     enum model_aof aof;
+    int64_t saves;                     /* RDB files written since its start; -1: it doesn't say */
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys;               /* from the last RDB file or full sync that it has read */
     /* slotd: the last file in which it saved its keys before a full sync. */

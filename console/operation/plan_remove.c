@@ -110,6 +110,26 @@ bool plan_remove_check_members(const struct model *model, int node, struct error
     return true;
 }
 
+/* The primary that has to save before the node is emptied, because the node's files may be the only
+ * ones with the shard's current keys; or MODEL_NOBODY. With repl-diskless-load, a full sync leaves
+ * no RDB file on Redis and Valkey, and counts as no change. */
+static int plan_remove_find_unsaved(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = plan_primary_of(model, index);
+    if (!node->replica || primary == MODEL_NOBODY || model_node_is_lost(node) ||
+        model_node_saving(model->nodes[primary]) != MODEL_SAVES_RDB ||
+        !guard_check_save(model, primary, NULL))
+        return MODEL_NOBODY;
+    const struct model_figures *its = &model->nodes[primary]->figures;
+    bool may_lack_file = !model_node_is_slotd(model->nodes[primary]) && its->saves == 0;
+    enum model_saving saving = model_node_saving(node);
+    return its->keys > 0 &&
+                   (saving == MODEL_SAVES_AOF || (saving == MODEL_SAVES_RDB && may_lack_file))
+               ? primary
+               : MODEL_NOBODY;
+}
+
 bool plan_remove(
     const struct model *model, int node, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -123,6 +143,9 @@ bool plan_remove(
     if (is_risky && !accepts_loss)
         return false;
     int removed = plan_add_node(plan, model, node);
+    int unsaved = plan_remove_find_unsaved(model, node);
+    if (unsaved != MODEL_NOBODY)
+        plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);

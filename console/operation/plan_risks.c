@@ -69,6 +69,12 @@ void plan_risks_note_unsaved(struct plan *plan, const struct model *model, int t
             "warning: %s saves nothing to disk, so a restart could lose the keys that it receives. "
             "To prevent that, enable appendonly on it first",
             finding_node_name(model, to).text);
+    else if (model_node_saving(model->nodes[to]) == MODEL_SAVES_RDB &&
+             model_node_saving(model->nodes[from]) == MODEL_SAVES_AOF)
+        plan_note(plan,
+            "warning: %s has no append-only file, so a crash could lose the keys that it receives "
+            "until its next snapshot. To prevent that, enable appendonly on it first",
+            finding_node_name(model, to).text);
 }
 
 /* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */

@@ -408,6 +408,23 @@ Test(console_membership, plans_warn_of_a_node_that_saves_nothing, VARIANT_TEST)
     }
 }
 
+/* This full sync leaves no file on the new node. */
+Test(console_membership, replace_saves_the_keys_before_it_empties_the_old_node, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct node *old = node_start_owner("appendonly yes\nrepl-diskless-sync-delay 0\n"),
+                *new_node = node_start(
+                    "cluster-enabled yes\nsave 3600 1\nrepl-diskless-load on-empty-db\n");
+    node_expect(old, "OK", "SET key value");
+    cr_assert_eq(slotctl("-p %d --yes replace %d %s", node_port(old), node_port(old),
+                     node_address(new_node)),
+        0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has no append-only file"), "%s", slotctl_output);
+    node_kill(new_node);
+    node_restart(new_node);
+    cr_expect_eq(node_integer(new_node, "DBSIZE"), 1);
+}
+
 Test(console_membership, plans_warn_of_a_node_that_would_refuse_clients, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "");
