@@ -146,6 +146,11 @@ static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const c
 int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char *program)
 {
     int code = CLI_DONE;
+    for (int i = 0; i < (int)cli->model->node_count && strcmp(program, "redis") == 0; i++)
+        if (model_node_has_databases(cli->model->nodes[i]))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s has keys in databases other than 0, which a Redis cluster doesn't support",
+                finding_node_name(cli->model, i).text);
     for (size_t i = 0; i < nodes->count && code == CLI_DONE; i++)
         code = rolling_to_check_node(cli, &nodes->items[i], program);
     return code;

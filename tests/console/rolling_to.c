@@ -246,6 +246,8 @@ Test(console_rolling_to, valkey_is_replaced_and_returns, LONG_TEST)
     owner = cluster_owner_of_key(cluster, "key");
     node_expect(owner, "OK", "SELECT 1");
     node_expect(owner, "value", "GET key");
+    cr_expect_eq(slotctl("-p %d -n rolling --to redis true", port), 1);
+    cr_expect(slotctl_printed("databases other than 0"), "%s", slotctl_output);
 }
 
 Test(console_rolling_to, replace_ends_if_the_new_node_cant_read_the_data, CASE_TEST)
