@@ -102,7 +102,7 @@ static int restore_look_for_obstacles(struct restore *restore)
     if (restore->damage.len > 0 && !restore->partial) {
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was written, because files are damaged or incomplete:\n%.*s--partial restores "
-            "what can be read%s%s",
+            "what can be read, but values in a damaged file may be wrong%s%s",
             BYTES_SHOWN(buffer_bytes(&restore->damage), restore->has_aof ? 400 : 700),
             restore->has_aof ? "\n" : "", restore->has_aof ? restore_source_aof_advice : "");
     }
@@ -240,6 +240,15 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
 
 /* --- the result --- */
 
+static const char restore_starts_over[] =
+    "the progress of this restore is not saved. Repeating the command starts over, and overwrites "
+    "what clients have written since; to keep that, use --missing instead of --replace";
+
+static bool restore_is_unrecorded(const struct restore *restore)
+{
+    return restore->replace && restore->cli->file == NULL;
+}
+
 static int restore_report(struct restore *restore, const struct cli_keys *keys)
 {
     struct error *refusal = &restore->refusal;
@@ -262,8 +271,9 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
         cli_announce(cli, "warning: some keys or functions were not restored. They were refused or "
                           "skipped, and listed, before the restore was interrupted");
     if (keys->failure[0] != '\0')
-        return cli_fail(
-            cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
+        return cli_fail(cli, CLI_PROBLEM, "%s\n%s", keys->failure,
+            restore_is_unrecorded(restore) ? restore_starts_over
+                                           : "to continue, run the same command again");
     if (restore->replace) /* a rerun should replace all keys again */
         operation_file_undone(cli->file);
     if (!kept)
@@ -326,6 +336,8 @@ static int restore_write(void *context)
     int code = restore_check_note(restore);
     if (code != CLI_DONE)
         return code;
+    if (restore_is_unrecorded(restore))
+        cli_announce(restore->cli, "warning: %s", restore_starts_over);
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);

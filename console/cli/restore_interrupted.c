@@ -6,6 +6,7 @@
  * A key that is missing is always written: one that a client has deleted can't be told from one
  * that the cluster has lost. */
 #include "common/crc64.h"
+#include "common/text.h"
 #include "common/words.h"
 #include "console/cli/cli_route.h"
 #include "console/cli/restore.h"
@@ -13,6 +14,7 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
+#include <errno.h>
 #include <stdio.h>
 
 enum { GROUP = 1000 }; /* keys between checkpoints in the file */
@@ -170,15 +172,20 @@ int restore_check_note(struct restore *restore)
         "made");
 }
 
-static void restore_note(struct restore *restore, const struct cli_keys *keys, int64_t written,
-    int64_t begun, int64_t time)
+/* Keys beyond the saved progress would be overwritten a second time, so none are written. */
+static void restore_note(
+    struct restore *restore, struct cli_keys *keys, int64_t written, int64_t begun, int64_t time)
 {
     bool left_out = restore->left_out || restore->doubtful > 0 || keys->refused.count > 0 ||
                     restore->too_large.count > 0 || restore->refusal.text[0] != '\0';
-    operation_file_note(restore->cli->file,
-        json_pack("{s:I,s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum, "written",
-            (json_int_t)written, "begun", (json_int_t)begun, "time", (json_int_t)time, "left_out",
-            left_out));
+    json_t *note = json_pack("{s:I,s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum,
+        "written", (json_int_t)written, "begun", (json_int_t)begun, "time", (json_int_t)time,
+        "left_out", left_out);
+    if (!operation_file_note(restore->cli->file, note) && restore->replace &&
+        keys->failure[0] == '\0')
+        text_print(keys->failure, sizeof keys->failure,
+            "can't save the progress of the restore in slotctl's state directory: %s",
+            strerror(errno));
 }
 
 void restore_note_progress(struct restore *restore, struct cli_keys *keys)

@@ -21,11 +21,10 @@ enum { FILES_MAX = 10000 };
  * with the ID of the original. */
 const char restore_source_aof_advice[] =
     "To convert an append-only file, copy the whole appendonlydir (or the single appendonly.aof) "
-    "into an empty directory DIR. Start the server program that wrote it with --dir DIR --port "
-    "PORT --appendonly yes --cluster-enabled no; add --appenddirname and --appendfilename if the "
-    "names differ. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb. If a cluster node "
-    "running Redis 8.4 or later wrote the file, convert it with slotd instead: Redis would bring "
-    "back the keys of slots that the node has given away";
+    "into an empty directory DIR. Start slotd with --dir DIR --port PORT --appendonly yes "
+    "--cluster-enabled no; add --appenddirname, --appendfilename and --databases if the defaults "
+    "don't fit. Check DBSIZE there, run SAVE, and restore DIR/dump.rdb. Use the original server "
+    "only if slotd can't load the file: Redis 8.4 and Valkey 9 can bring back deleted slots";
 
 static struct restore_file *restore_source_add(
     struct restore_source *source, const char *folder, const char *name)

@@ -165,7 +165,8 @@ void interrupted_replace_node(const struct node_id *old, const struct node_id *i
     for (size_t i = 0; i < entries.count; i++) {
         const struct operation_entry *entry = &entries.items[i];
         const char *kind = json_string_value(json_object_get(entry->about, "operation"));
-        if ((strcmp(kind, "reshard") != 0 && strcmp(kind, "rebalance") != 0) ||
+        if ((strcmp(kind, "reshard") != 0 && strcmp(kind, "rebalance") != 0 &&
+                json_object_get(entry->about, "writes_keys") == NULL) ||
             json_object_get(json_object_get(entry->about, "nodes"), old->text) == NULL ||
             operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
             continue;

@@ -235,18 +235,23 @@ void operation_file_free_all(struct operation_entries *entries)
 
 /* --- writing --- */
 
-static void operation_file_write_state(struct operation_file *file)
+/* After a failure, the file still says what the operation does. */
+static bool operation_file_write_state(struct operation_file *file)
 {
     char line[STATE_BYTES];
     json_object_set_new(file->state, "changed", json_integer(client_wall_clock()));
     size_t len = json_dumpb(file->state, line, sizeof line - 1, JSON_COMPACT);
-    if (len >= sizeof line)
-        return;
+    if (len >= sizeof line) {
+        errno = EOVERFLOW;
+        return false;
+    }
     memset(line + len, ' ', sizeof line - len);
     line[sizeof line - 1] = '\n';
-    /* Where it fails, the file still says what the operation does. */
-    if (pwrite(file->fd, line, sizeof line, file->state_at) == (ssize_t)sizeof line)
-        file->written_at = client_now();
+    errno = ENOSPC; /* for a short write */
+    if (pwrite(file->fd, line, sizeof line, file->state_at) != (ssize_t)sizeof line)
+        return false;
+    file->written_at = client_now();
+    return true;
 }
 
 static json_t *operation_file_new_state(void)
@@ -457,14 +462,14 @@ void operation_file_progress(struct operation_file *file, const struct operation
     operation_file_write_state(file);
 }
 
-void operation_file_note(struct operation_file *file, json_t *note)
+bool operation_file_note(struct operation_file *file, json_t *note)
 {
-    if (file != NULL) {
-        json_object_set_new(file->state, "note", note);
-        operation_file_write_state(file);
-    } else {
+    if (file == NULL) {
         json_decref(note);
+        return true;
     }
+    json_object_set_new(file->state, "note", note);
+    return operation_file_write_state(file);
 }
 
 const json_t *operation_file_get_note(const struct operation_file *file)

@@ -45,8 +45,9 @@ void operation_file_write_resume(const struct operation_file *file, struct buffe
 void operation_file_progress(
     struct operation_file *file, const struct operation_progress *progress);
 /* Immediately saves a small note that the operation needs if it is resumed. Takes ownership of the
- * note, which replaces the previous one. `file` may be NULL. */
-void operation_file_note(struct operation_file *file, json_t *note);
+ * note, which replaces the previous one. `file` may be NULL. False: the write has failed, and errno
+ * says why. */
+bool operation_file_note(struct operation_file *file, json_t *note);
 /* The last note, which may be that of an operation that this one repeats; NULL: there is none. */
 const json_t *operation_file_get_note(const struct operation_file *file);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,

@@ -5,6 +5,7 @@
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 TestSuite(console_restore_interrupted, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
@@ -232,6 +233,62 @@ Test(console_restore_interrupted, restore_continues_exactly_where_ctrl_c_has_sto
     cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
     cr_expect_eq(count_many(node, 1, "newer"), restored);
     cr_expect_eq(count_many(node, 1, "old"), 0);
+}
+
+/* Returns when a restore with --replace has overwritten some keys, and is suspended. */
+static pid_t suspend_restore(struct node *node)
+{
+    set_many(node, "saved");
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0);
+    set_many(node, "old");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("stopped"),
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b")));
+    wait_until(
+        30000, (let_some_writes_through(node, pid), count_many(node, SAMPLE, "saved") > 250));
+    return pid;
+}
+
+static void interrupt_restore(pid_t pid)
+{
+    kill(pid, SIGINT);
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    slotctl_output = file_read(scratch_path("stopped"), NULL);
+}
+
+Test(console_restore_interrupted, a_restore_without_a_state_directory_warns_of_a_repeat, LONG_TEST)
+{
+    setenv("XDG_STATE_HOME", "/dev/null/state", 1);
+    interrupt_restore(suspend_restore(node_start_owner("%s", at_once)));
+    cr_expect(slotctl_printed("Repeating the command starts over") &&
+                  !slotctl_printed("run the same command again"),
+        "%s", slotctl_output);
+}
+
+Test(console_restore_interrupted, a_restore_stops_if_it_cannot_save_its_progress, LONG_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    signal(SIGXFSZ, SIG_IGN);
+    pid_t pid = suspend_restore(node);
+    cr_assert_eq(prlimit(pid, RLIMIT_FSIZE, &(struct rlimit){ 2000, 2000 }, NULL), 0);
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    slotctl_output = file_read(scratch_path("stopped"), NULL);
+    cr_expect(slotctl_printed("can't save the progress"), "%s", slotctl_output);
+    cr_expect_gt(count_many(node, SAMPLE, "old"), 0);
+}
+
+Test(
+    console_restore_interrupted, a_restore_continues_on_a_node_that_has_replaced_another, LONG_TEST)
+{
+    struct node *old = node_start_owner("%s", at_once), *node = node_start("cluster-enabled yes\n");
+    interrupt_restore(suspend_restore(old));
+    cr_assert_eq(
+        slotctl("-p %d --yes replace %d %s", node_port(old), node_port(old), node_address(node)), 0,
+        "%s", slotctl_output);
+    slotctl("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
+    cr_expect(slotctl_printed("continuing an interrupted restore"), "%s", slotctl_output);
 }
 
 /* Neither may start from the beginning, or leave its progress behind for `resume`. */
