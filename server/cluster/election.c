@@ -35,8 +35,8 @@
  *
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling with
- * a higher offset does. That sibling may be cut off from the voters, so this ends four node timeouts
- * after a majority has become reachable.
+ * a higher offset does. That sibling may be cut off from the voters, so while a majority is
+ * reachable, the wait is limited to the duration of one election for each better sibling.
  *
  * A replica first applies all writes of its primary that it has received.
  *
@@ -64,6 +64,7 @@ enum {
     SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
     REQUEST_AGAIN = 500,
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
+    LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
     IN_VAIN = 1000,     /* after two requests there should be enough votes */
     TIMEOUT_MIN = 2000, /* an election lasts two node timeouts, but at least this long */
 };
@@ -171,17 +172,19 @@ static bool election_is_data_fresh(
         return true;
     if (age > config->node_timeout)
         age -= config->node_timeout;
-    return age >= 0 && age <= config->replica_ping_period +
-                                  config->node_timeout * config->replica_validity_factor;
+    int64_t waited =
+        cluster->election.wait.until - cluster->election.wait.since; /* for a sibling */
+    return age >= 0 && age - waited <= config->replica_ping_period +
+                                           config->node_timeout * config->replica_validity_factor;
 }
 
 static void election_schedule(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election *election = &cluster->election;
-    *election = (struct election){ .epoch = election->epoch,
-        .yields_since = election->yields_since,
-        .logged_reason = election->logged_reason };
+    *election = (struct election){
+        .epoch = election->epoch, .wait = election->wait, .logged_reason = election->logged_reason
+    };
     election->rank =
         election_is_manual(cluster) ? 0 : election_get_rank(cluster, replication->offset);
     election->start_time = election->scheduled = cluster->now;
@@ -251,32 +254,48 @@ static bool election_awaits_sibling(const struct cluster *cluster)
     return false;
 }
 
-/* Whether a sibling with more data is standing for election. Unless the primary has lost its data,
- * that includes the pause between two attempts. */
-static bool election_has_better_candidate(
+/* The siblings that are reachable and have more data than this node. */
+struct election_rivals {
+    unsigned count;
+    unsigned next;   /* those that are behind the one that this node has last waited for */
+    uint64_t asking; /* the highest offset of those that are standing for election; 0: none is */
+};
+
+/* Unless the primary has lost its data, a sibling pauses between two attempts. */
+static struct election_rivals election_find_rivals(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
+    struct election_rivals rivals = { 0 };
     int64_t silence = ASKING + (replication->primary_lost_data ? 0 : election_get_timeout(cluster));
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (election_is_sibling(cluster, node) && node->offset > replication->offset &&
-            node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
-            link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL))
-            return true;
+        if (!election_is_sibling(cluster, node) || node->offset <= replication->offset ||
+            !link_is_up(node) || node_has(node, NODE_FAIL | NODE_PFAIL))
+            continue;
+        rivals.count++;
+        rivals.next += node->offset < cluster->election.wait.offset;
+        if (node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
+            node->offset > rivals.asking)
+            rivals.asking = node->offset;
     }
-    return false;
+    return rivals;
 }
 
+/* When the best sibling stops asking, the others take their turns in the order of their offsets. */
 static bool election_yields(struct cluster *cluster, const struct cluster_replication *replication)
 {
-    struct election *election = &cluster->election;
-    if (cluster->manual_failover.deadline != 0 ||
-        !election_has_better_candidate(cluster, replication))
+    struct election_wait *wait = &cluster->election.wait;
+    struct election_rivals rivals = election_find_rivals(cluster, replication);
+    if (cluster->manual_failover.deadline != 0)
         return false;
-    if (election->yields_since == 0 || election->yields_since < cluster->health.minority_time)
-        election->yields_since = cluster->now;
-    if (cluster->now - election->yields_since > 2 * election_get_timeout(cluster))
+    if (rivals.asking == 0)
+        return cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
+    if (wait->since == 0 || wait->since < cluster->health.minority_time)
+        wait->since = cluster->now;
+    if (cluster->now - wait->since > rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
         return false;
+    wait->until = cluster->now;
+    wait->offset = rivals.asking;
     election_log_reason(cluster, "Another replica has more data, and is asking for votes.");
     return true;
 }
@@ -367,7 +386,7 @@ void election_check(struct cluster *cluster)
         replication = cluster->host.replication(cluster->host.context);
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
         election_log_reason(cluster, NULL);
-        election->yields_since = 0;
+        election->wait = (struct election_wait){ 0 };
         return;
     }
     if (!replication.has_data) {

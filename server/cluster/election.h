@@ -6,18 +6,24 @@
 
 struct cluster;
 
+/* For siblings with more data that are asking for votes. All zeroes: this node hasn't waited. */
+struct election_wait {
+    int64_t since, until;
+    uint64_t offset; /* of the best of them, at `until` */
+};
+
 /* This node's own election: the next one, the one under way, or the last one. */
 struct election {
     int64_t scheduled;       /* when this node found that it should stand for election */
     int64_t start_time;      /* when it starts or has started; 0: there was none */
     int64_t fast_start_time; /* the earlier start after a crash; 0: not chosen yet */
     int64_t last_request;    /* when votes were last asked for */
-    int64_t yields_since;    /* when it began to wait for a better candidate; 0: it hasn't */
     bool requested;          /* votes have been asked for */
     bool forced;             /* the last request was made although the primary is up */
     unsigned votes, rank;
-    uint64_t epoch;            /* in which it began: the config epoch of the winner */
-    uint64_t asked_epoch;      /* of the last request */
+    uint64_t epoch;       /* in which it began: the config epoch of the winner */
+    uint64_t asked_epoch; /* of the last request */
+    struct election_wait wait;
     const char *logged_reason; /* why there is no election, as it was last logged; or NULL */
 };
 

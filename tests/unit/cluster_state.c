@@ -411,46 +411,70 @@ Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once,
     }
 }
 
-/* Node 0 returns without its data while the other primaries are down. Of its replicas, 6 is behind
- * 3. */
+/* Node 0 returns without its data while the other primaries are down. Of its replicas, 3 has the most
+ * data, and 9 the least. */
 static struct sim *begin_election_without_voters(uint64_t seed)
 {
-    struct sim *sim = sim_create_formed(9, 3, seed);
+    struct sim *sim = sim_create_formed(10, 3, seed);
+    sim_isolate(sim, 9);
+    sim_run(sim, 500);
     sim_isolate(sim, 6);
-    sim_run(sim, 1000);
+    sim_run(sim, 500);
     for (unsigned node = 0; node < 3; node++)
         sim_kill(sim, node);
     sim_heal(sim);
     sim_lose_data(sim, 0);
     sim_start(sim, 0);
-    cr_assert_lt(sim_offset(sim, 6), sim_offset(sim, 3));
+    cr_assert(sim_offset(sim, 9) < sim_offset(sim, 6) && sim_offset(sim, 6) < sim_offset(sim, 3));
     sim_run(sim, 3000 + (int64_t)sim_random(sim, 8 * SIM_TIMEOUT));
     return sim;
 }
 
-Test(cluster_state, the_best_replica_wins_when_the_voters_return_late, SHORTENED_TEST)
+static bool is_first_replaced(struct sim *sim, void *context)
 {
-    for (uint64_t seed = (uint64_t)test_amount(40, 10); seed > 0; seed--) {
+    return !sim_owns_slots(sim, 0);
+}
+
+Test(cluster_state, the_best_replica_that_can_get_votes_wins_when_the_voters_return_late,
+    SHORTENED_TEST)
+{
+    enum { HEALTHY, CUT_OFF, HANGS, CRASHES, FATES };
+    for (uint64_t seed = (uint64_t)test_amount(80, 20); seed > 0; seed--) {
         struct sim *sim = begin_election_without_voters(seed);
-        sim_start(sim, 1);
-        sim_start(sim, 2);
-        cr_assert(sim_run_until(sim, old_primary_follows, NULL, 30000), "seed %" PRIu64, seed);
-        cr_assert(sim_owns_slots(sim, 3), "seed %" PRIu64, seed);
+        unsigned fate = seed % FATES;
+        if (fate == HANGS)
+            sim_pause(sim, 3);
+        if (fate == CRASHES)
+            sim_kill(sim, 3);
+        for (unsigned voter = 1; voter < 3; voter++) {
+            sim_start(sim, voter);
+            sim_cut(sim, voter, 3, fate == CUT_OFF);
+            sim_cut(sim, 3, voter, fate == CUT_OFF);
+        }
+        cr_assert(
+            sim_run_until(sim, is_first_replaced, NULL, 4 * SIM_TIMEOUT), "seed %" PRIu64, seed);
+        cr_assert(sim_owns_slots(sim, fate == HEALTHY ? 3 : 6), "seed %" PRIu64, seed);
         sim_free(sim);
     }
 }
 
-Test(cluster_state, a_replica_does_not_wait_forever_for_a_better_one_that_gets_no_votes)
+Test(cluster_state, waiting_for_a_better_replica_does_not_make_the_data_too_old, SHORTENED_TEST)
 {
-    struct sim *sim = begin_election_without_voters(1);
-    for (unsigned voter = 1; voter < 3; voter++) {
-        sim_start(sim, voter);
-        sim_cut(sim, voter, 3, true);
-        sim_cut(sim, 3, voter, true);
+    for (uint64_t seed = (uint64_t)test_amount(12, 3); seed > 0; seed--) {
+        struct sim *sim = sim_create_formed(7, 3, seed);
+        struct cluster_config config = sim_cluster(sim, 6)->config;
+        config.replica_validity_factor = 1;
+        config.replica_ping_period = 1000;
+        cluster_configure(sim_cluster(sim, 6), &config, sim_now(sim));
+        sim_cut(sim, 0, 6, true);
+        sim_run(sim, 500);
+        sim_cut(sim, 3, 1, true);
+        sim_kill(sim, 0);
+        sim_cut(sim, 0, 6, false);
+        sim_run(sim, 8 * SIM_TIMEOUT);
+        cr_assert(sim_owns_slots(sim, 6), "seed %" PRIu64, seed);
+        sim_free(sim);
     }
-    cr_assert(sim_run_until(sim, old_primary_follows, NULL, 5 * SIM_TIMEOUT));
-    cr_assert(sim_owns_slots(sim, 6));
-    sim_free(sim);
 }
 
 static bool first_four_are_replaced(struct sim *sim, void *context)
