@@ -430,6 +430,15 @@ Test(psync_replica, damaged_data_causes_a_full_sync)
         fake_primary_handshake(fake);
         fake_primary_send_text(fake, "+FULLRESYNC " HISTORY_B " 5\r\n");
         fake_primary_send_late_damage(fake);
+        cr_expect_str_neq(fake_primary_handshake(fake), "PSYNC ? -1");
+        node_expect(replica, "a", "GET k");
+        /* A replica without keys checks only the beginning, and fails while it loads. */
+        fake_primary_send_text(fake, "+CONTINUE\r\n*2\r\n$3\r\nDEL\r\n$1\r\nk\r\n");
+        wait_until(5000, strcmp(node_text(replica, "DBSIZE"), "0") == 0);
+        fake_primary_disconnect(fake);
+        fake_primary_handshake(fake);
+        fake_primary_send_text(fake, "+FULLRESYNC " HISTORY_B " 5\r\n");
+        fake_primary_send_late_damage(fake);
         cr_expect_str_eq(fake_primary_handshake(fake), "PSYNC ? -1");
         node_expect(replica, "0", "DBSIZE");
         cr_expect(node_log_has(replica, "cannot load the snapshot"));
