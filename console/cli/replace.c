@@ -18,6 +18,7 @@
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_remove.h"
+#include "console/operation/plan_risks.h"
 #include <stdio.h>
 
 enum { FOLLOW_MS = 30000 };
@@ -298,6 +299,8 @@ static int replace_check(struct replacement *replacement)
         if (old != MODEL_NOBODY && new_node != MODEL_NOBODY &&
             cli->model->nodes[old]->slot_count > 0)
             plan_failover_note_followers(&plan, cli->model, old, new_node, old);
+        if (old != MODEL_NOBODY && new_node != MODEL_NOBODY)
+            plan_risks_note_unsaved(&plan, cli->model, new_node, old);
         code = replace_check_data(replacement);
         if (code == CLI_DONE)
             cli_print(replacement->cli, "%s", plan.notes);

@@ -130,6 +130,22 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
                : MODEL_NOBODY;
 }
 
+static void plan_remove_note_unsaved(struct plan *plan, const struct model *model, int index)
+{
+    int primary = plan_primary_of(model, index);
+    if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
+        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING)
+        return;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != index && plan_primary_of(model, i) == primary &&
+            model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING)
+            return;
+    plan_note(plan,
+        "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
+        "copy there, enable appendonly on %s first, and wait for its rewrite",
+        finding_node_name(model, index).text, finding_node_name(model, primary).text);
+}
+
 bool plan_remove(
     const struct model *model, int node, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -178,6 +194,7 @@ bool plan_remove(
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);
     plan_remove_note_json(plan, model, node);
+    plan_remove_note_unsaved(plan, model, node);
     return true;
 }
 

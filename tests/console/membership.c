@@ -408,6 +408,20 @@ Test(console_membership, plans_warn_of_a_node_that_saves_nothing, VARIANT_TEST)
     }
 }
 
+Test(console_membership, plans_warn_before_the_only_node_with_files_leaves, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", 10);
+    node_expect(replica, "OK", "CONFIG SET save %s", "3600 1");
+    slotctl_wait_clean(cluster);
+    slotctl("-p %d -n remove %d", port, port);
+    cr_expect(slotctl_printed("is known to save its keys"), "%s", slotctl_output);
+    slotctl("-p %d -n replace %d %s", port, port, node_address(cluster_add_node(cluster, NULL)));
+    cr_expect(slotctl_printed("saves nothing to disk"), "%s", slotctl_output);
+}
+
 /* This full sync leaves no file on the new node. */
 Test(console_membership, replace_saves_the_keys_before_it_empties_the_old_node, LONG_TEST)
 {
