@@ -14,6 +14,7 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
+#include "console/operation/operation_about.h"
 #include <errno.h>
 #include <stdio.h>
 
@@ -105,6 +106,22 @@ static int restore_check_damaged(struct restore *restore)
         told.text);
 }
 
+/* A cluster is recognized by the IDs of its nodes, and all of these may have left it since. */
+static void restore_warn_of_other_nodes(struct restore *restore, const char *line)
+{
+    struct operation_entries entries;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++)
+        if (restore_is_entry(restore, &entries.items[i], line) &&
+            !operation_about_is_of(entries.items[i].about, restore->cli->model))
+            cli_announce(restore->cli,
+                "warning: the same restore was interrupted on other nodes (operation %u). If they "
+                "belonged to this cluster, it now starts over, and overwrites what clients have "
+                "written since; to keep that, use --missing instead of --replace",
+                entries.items[i].number);
+    operation_file_free_all(&entries);
+}
+
 int restore_continue(struct restore *restore)
 {
     struct cli *cli = restore->cli;
@@ -148,6 +165,8 @@ int restore_continue(struct restore *restore)
                     restore->unsure.text);
         }
     }
+    if (restore->replace && restore->note == NULL)
+        restore_warn_of_other_nodes(restore, line.data);
     if (restore->replace && restore->note == NULL && entries.damaged != 0)
         code = restore_check_damaged(restore);
     operation_file_free_all(&entries);

@@ -284,6 +284,9 @@ Test(
 {
     struct node *old = node_start_owner("%s", at_once), *node = node_start("cluster-enabled yes\n");
     interrupt_restore(suspend_restore(old));
+    slotctl(
+        "-p %d -n restore %s --replace", node_port(node_start_owner("%s", "")), scratch_path("b"));
+    cr_expect(slotctl_printed("interrupted on other nodes"), "%s", slotctl_output);
     cr_assert_eq(
         slotctl("-p %d --yes replace %d %s", node_port(old), node_port(old), node_address(node)), 0,
         "%s", slotctl_output);
