@@ -40,10 +40,13 @@ bool recovery_started_empty(const struct model_node *node)
            (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
 }
 
+/* A replica that has neither loaded a file nor been connected has its keys from its time as a
+ * primary, as Valkey does after it has given away its last slots. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica)
 {
     const struct model_figures *its = &primary->figures;
-    return recovery_was_restarted(its, &replica->figures) &&
+    bool was_primary = replica->figures.link_down_for < 0 && recovery_started_empty(replica);
+    return !was_primary && recovery_was_restarted(its, &replica->figures) &&
            strcmp(its->replid2, replica->figures.replid) != 0 &&
            (its->keys == 0 || recovery_started_empty(primary));
 }

@@ -2,6 +2,7 @@
 #include "console/model/lost_keys.h"
 
 #include "console/model/build.h"
+#include "console/model/recovery.h"
 #include "tests/support/choice.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/outage.h"
@@ -41,6 +42,25 @@ Test(console_lost_keys, the_last_copy_on_a_redis_replica_is_reported_at_once)
         "redis_version:7.0.15\r\nmaster_replid:old\r\nmaster_link_down_since_seconds:1");
     merge_at(41000);
     cr_expect_not_null(fake_cluster_finding(model, "last-copy"));
+}
+
+/* Valkey keeps the keys of its last slots until it has synchronized with their new owner. */
+Test(console_lost_keys, a_primary_that_was_emptied_is_no_last_copy)
+{
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_set_saving(model, 7005, "", "no");
+    fake_cluster_say(model, 7001,
+        "master_replid:new\r\nuptime_in_seconds:60\r\nrdb_last_load_keys_loaded:0\r\n"
+        "db0:keys=5461,expires=0\r\n");
+    for (int loaded = 0; loaded <= 10; loaded += 10) {
+        fake_cluster_say(model, 7005,
+            scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:old\r\n"
+                           "master_link_down_since_seconds:-1\r\nrepl_backlog_histlen:0\r\n"
+                           "uptime_in_seconds:60\r\nrdb_last_load_keys_loaded:%d\r\n"
+                           "db0:keys=10,expires=0\r\n",
+                loaded));
+        cr_expect_eq(recovery_is_last_copy(model, fake_cluster_find(model, 7005)), loaded > 0);
+    }
 }
 
 Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
