@@ -156,6 +156,18 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
     entries->count = kept;
 }
 
+bool interrupted_is_draining(const struct node_id *node)
+{
+    struct operation_entries entries;
+    bool found = false;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++)
+        found |=
+            json_object_get(json_object_get(entries.items[i].about, "empties"), node->text) != NULL;
+    operation_file_free_all(&entries);
+    return found;
+}
+
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id)
 {
     struct operation_entries entries;

@@ -22,6 +22,12 @@ struct move_stats {
     char run_id[NODE_ID_LEN + 1];
 };
 
+struct move_status {
+    /* No key was missing at the end. The record is kept only for the last slot of a drain. */
+    int64_t is_complete;
+    int64_t refused_at; /* when it first stopped a move, because it couldn't be counted; Unix ms */
+};
+
 /* This is also the format of the file, which never leaves the machine. */
 struct move_record {
     uint32_t format;
@@ -29,6 +35,7 @@ struct move_record {
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
     struct move_stats before[MOVE_ENDS];
+    struct move_status status;
     uint32_t keys[SLOT_COUNT]; /* that the source had; 0 if the slot hasn't begun to move */
 };
 
@@ -68,19 +75,19 @@ struct move_record_file;
 
 /* Writes the record to a new file, and locks that. NULL: it can't be written. */
 struct move_record_file *move_record_create(struct move_record *record);
-/* These update the file: one slot, or everything but the slots. They don't sync it, and ignore
+/* These update the file: one slot, everything but the slots, or the status. They don't sync it, and ignore
  * errors. `file` may be NULL. */
 void move_record_save_slot(
     struct move_record_file *file, const struct move_record *record, unsigned slot);
 void move_record_save_header(struct move_record_file *file, const struct move_record *record);
+void move_record_save_status(
+    struct move_record_file *file, struct move_record *record, struct move_status status);
 /* Reads the record of a move that had a node of the model. Returns NULL after the last. `cursor` must
  * be empty at first. Moves that are still running are skipped unless `running` is set. Deletes files
  * that are a month old, and sets damaged ones aside (state_file.h). */
 enum { MOVE_RECORD_NAME_SIZE = sizeof "XXXXXX" };
 struct move_record_file *move_record_open_next(const struct model *model, bool running,
     char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record);
-/* When the file was last written before it was opened, in milliseconds since 1970. */
-int64_t move_record_written_at(const struct move_record_file *file);
 /* Frees `file`, which may be NULL. With `is_settled`, the file is deleted. */
 void move_record_close(struct move_record_file *file, bool is_settled);
 

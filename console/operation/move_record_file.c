@@ -13,13 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FORMAT = 0x4d4f5601, KEPT_SECONDS = 30 * 24 * 3600 };
+enum { FORMAT = 0x4d4f5602, KEPT_SECONDS = 30 * 24 * 3600 };
 
 static const char move_record_folder[] = "moves";
 
 struct move_record_file {
     int fd;
-    int64_t written_at;
     char path[PATH_MAX + MOVE_RECORD_NAME_SIZE];
 };
 
@@ -80,6 +79,15 @@ void move_record_save_header(struct move_record_file *file, const struct move_re
     move_record_write(file, record, 0, offsetof(struct move_record, keys));
 }
 
+void move_record_save_status(
+    struct move_record_file *file, struct move_record *record, struct move_status status)
+{
+    if (memcmp(&record->status, &status, sizeof status) == 0)
+        return;
+    record->status = status;
+    move_record_write(file, record, offsetof(struct move_record, status), sizeof status);
+}
+
 /* --- reading --- */
 
 static bool move_record_is_valid(const struct move_record *record)
@@ -116,13 +124,14 @@ static struct move_record_file *move_record_open(const struct model *model, bool
 {
     struct move_record_file *file = move_record_new_file(folder, name);
     struct stat stat;
-    file->fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int flags = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
+    if ((file->fd = open(file->path, O_RDWR | flags)) < 0) /* the disk may be read-only */
+        file->fd = open(file->path, O_RDONLY | flags);
     bool exists = file->fd >= 0 && fstat(file->fd, &stat) == 0 && S_ISREG(stat.st_mode);
     bool is_old = exists && time(NULL) - stat.st_mtime > KEPT_SECONDS;
     if (exists && !is_old && stat.st_size != sizeof *record) {
         move_record_set_aside(file, record);
     } else if (exists && !is_old && (running || flock(file->fd, LOCK_SH | LOCK_NB) == 0)) {
-        file->written_at = stat.st_mtim.tv_sec * 1000 + stat.st_mtim.tv_nsec / 1000000;
         if (!move_record_read(file, record))
             move_record_set_aside(file, record);
         else if (model_find_id(model, &record->ids[MOVE_TARGET]) != MODEL_NOBODY ||
@@ -131,11 +140,6 @@ static struct move_record_file *move_record_open(const struct model *model, bool
     }
     move_record_close(file, is_old);
     return NULL;
-}
-
-int64_t move_record_written_at(const struct move_record_file *file)
-{
-    return file->written_at;
 }
 
 static int move_record_compare_names(const struct dirent **one, const struct dirent **other)

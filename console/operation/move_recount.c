@@ -93,10 +93,15 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
     move_recount_later(recount, 0, move_recount_open_next);
 }
 
+/* A dismissal counts only if the record had stopped a move by then, and wasn't counted since. */
 static void move_recount_postpone(struct move_recount *recount)
 {
-    bool is_dismissed = move_recount_has_source(recount) && recount->file != NULL &&
-                        move_record_written_at(recount->file) < recount->model->log.dismissed;
+    struct move_record *record = &recount->record;
+    bool has_source = move_recount_has_source(recount);
+    if (has_source && record->status.refused_at == 0)
+        move_record_save_status(
+            recount->file, record, (struct move_status){ .refused_at = client_wall_clock() });
+    bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
     recount->postponed += !is_dismissed;
     move_recount_close(recount, false);
 }
@@ -127,8 +132,17 @@ static int64_t move_recount_count_evictions(const struct move_recount *recount)
                : 0;
 }
 
+/* Whether the source has yet to give up its last slot in a drain, which may have been interrupted. */
+static bool move_recount_is_draining(const struct move_recount *recount)
+{
+    const struct node_id *id = &recount->record.ids[MOVE_SOURCE];
+    int source = model_find_id(recount->model, id);
+    return source != MODEL_NOBODY && recount->model->nodes[source]->slot_count > 0 &&
+           interrupted_is_draining(id);
+}
+
 /* The record of a later move has only the keys that are left at the source. So this one is kept
- * until its slots are closed. A source is checked more than once, so that keeps all records. */
+ * until its slots are closed, and until a source that is being drained has given up its last slot. */
 static void move_recount_end_complete(struct move_recount *recount)
 {
     int64_t evicted = move_recount_count_evictions(recount);
@@ -141,10 +155,13 @@ static void move_recount_end_complete(struct move_recount *recount)
         move_recount_end_with_loss(recount, false, &text);
         return;
     }
-    bool is_needed = move_recount_has_source(recount);
+    bool is_unfinished = move_recount_has_source(recount);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        is_needed |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
-    move_recount_close(recount, !is_needed);
+        is_unfinished |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
+    bool is_complete = !is_unfinished || recount->record.status.is_complete;
+    move_record_save_status(
+        recount->file, &recount->record, (struct move_status){ .is_complete = is_complete });
+    move_recount_close(recount, !is_unfinished && !move_recount_is_draining(recount));
 }
 
 /* --- what the model says --- */
@@ -444,6 +461,8 @@ static void move_recount_open_next(struct move_recount *recount)
     recount->is_partial = false;
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
+    else if (!move_recount_has_source(recount) && recount->record.status.is_complete)
+        move_recount_close(recount, !move_recount_is_draining(recount));
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

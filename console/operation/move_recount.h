@@ -22,7 +22,7 @@ struct move_recount_source {
     struct slot_set leaving;           /* the last slots of the move */
     const struct move_record *unsaved; /* of that move, if it has no file; otherwise NULL */
     /* Called once, from the loop; it may stop the recount. `loss` describes the first loss, or is
-     * NULL. is_complete: all keys were counted, except those of moves that a user has dismissed. */
+     * NULL. is_complete: all keys were counted, except where a user has dismissed an earlier failure. */
     void (*done)(void *context, const char *loss, bool is_complete);
     void *context;
 };

@@ -72,7 +72,6 @@ void step_free(struct operation *operation)
     free(operation->connections);
     step_parts_free(operation->parts);
     step_move_free(operation->move);
-    step_count_release(operation);
     step_config_free(operation->config);
     free(operation->wait_nodes);
     json_decref(operation->libraries.codes);
@@ -265,7 +264,6 @@ void step_end(struct operation *operation, enum operation_outcome outcome, const
     operation->report.outcome = outcome;
     operation_file_close(operation->file, outcome, operation->report.text);
     operation->file = NULL;
-    step_count_release(operation);
     operation->slot = -1;
     step_later(operation, 0, step_report_end);
 }

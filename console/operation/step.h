@@ -13,7 +13,6 @@ struct client_node;
 struct event;
 struct model_node;
 struct model_view;
-struct move_record_file;
 struct step_request;
 struct step_config;
 struct step_move;
@@ -80,11 +79,6 @@ struct operation {
         struct disk_test *tests; /* owned; see step_disk.c */
         size_t count, waiting;
     } disk;
-
-    struct {
-        struct move_record_file **files; /* owned; of finished moves, see step_move_count.c */
-        size_t count, capacity;
-    } records;
 
     /* State of the running step. */
     struct {
@@ -283,9 +277,8 @@ void step_parts(struct operation *operation); /* this move and those that follow
 /* The parts that run, or have ended early: returns how many. The list is valid until the next turn
  * of the loop. */
 size_t step_parts_list(const struct operation *operation, struct operation *const **list);
-void step_parts_free(struct step_parts *parts);       /* NULL is fine */
-void step_move(struct operation *operation);          /* of a part, which it ends */
-void step_move_free(struct step_move *move);          /* NULL is fine */
-void step_count_release(struct operation *operation); /* leaves its `records` to move_recount.h */
+void step_parts_free(struct step_parts *parts); /* NULL is fine */
+void step_move(struct operation *operation);    /* of a part, which it ends */
+void step_move_free(struct step_move *move);    /* NULL is fine */
 
 #endif

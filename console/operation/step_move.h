@@ -152,6 +152,7 @@ struct move_last {
     bool is_pending;              /* the nodes are being asked; no slot is begun meanwhile */
     struct moving_slot *slot;     /* that waits for the decision; NULL: none is open */
     int64_t decided_at;           /* client_now(); 0: never */
+    bool empties;                 /* the source has no other slots, apart from open ones */
     struct move_recount *recount; /* owned; NULL: none is running */
     unsigned tries;               /* recounts that were incomplete */
 };

@@ -25,24 +25,6 @@ void step_count_free(struct move_count *count)
     count->file = NULL;
 }
 
-void step_count_release(struct operation *operation)
-{
-    for (size_t i = 0; i < operation->records.count; i++)
-        move_record_close(operation->records.files[i], false);
-    free(operation->records.files);
-    memset(&operation->records, 0, sizeof operation->records);
-}
-
-/* A target may still lose keys before the source is emptied. The file stays locked until then, so
- * that no other slotctl finds it complete and deletes it. */
-static void step_count_keep(struct operation *operation)
-{
-    struct operation *whole = operation->whole;
-    MEMORY_RESERVE(whole->records.files, whole->records.capacity, whole->records.count + 1);
-    whole->records.files[whole->records.count++] = operation->move->count.file;
-    operation->move->count.file = NULL;
-}
-
 static int step_count_node(const struct step_move *move, enum move_end end)
 {
     return end == MOVE_SOURCE ? move->source : move->target;
@@ -183,8 +165,12 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     }
     step_count_report_evictions(operation, shortfall->evicted);
     if (!count->are_lost && operation->plan.nodes[operation->move->source].slots_after == 0 &&
-        !step_move_empties_source(operation))
-        step_count_keep(operation);
+        !step_move_empties_source(operation)) {
+        /* The target may still fail before the source is emptied. */
+        move_record_save_status(
+            count->file, &count->record, (struct move_status){ .is_complete = is_settled });
+        is_settled = false;
+    }
     move_record_close(count->file, is_settled);
     count->file = NULL;
     count->done = true;

@@ -58,7 +58,8 @@ static void step_last_on_guarded(struct operation *operation, const char *refusa
 {
     const char *source = step_node_name(operation, operation->move->source);
     struct error error;
-    if (refusal == NULL && step_last_has_restarted_target(operation)) {
+    if (refusal == NULL && operation->move->last.empties &&
+        step_last_has_restarted_target(operation)) {
         error_set(&error,
             "the move stopped before its last slot, because a target has restarted, and may have "
             "lost keys that are still in the files of %s. Copy these files, and run slotctl check",
@@ -83,7 +84,7 @@ static void step_last_on_compared(void *context, const char *loss, bool is_compl
     if (loss != NULL) {
         step_count_fail(move, loss);
         step_last_on_decided(operation, loss);
-    } else if (is_complete) {
+    } else if (is_complete || !move->last.empties) {
         step_guard_repeat(operation, step_last_on_guarded);
     } else if (++move->last.tries < STEP_TRIES && !operation->cancelling) {
         step_later(operation, STEP_RETRY_MS, step_last_compare);
@@ -113,12 +114,13 @@ static void step_last_compare(struct operation *operation)
 }
 
 /* guard_may_empty for the source's own view, which is newer than the model. */
-static bool step_last_may_empty(const struct operation *operation, const struct model_view *view)
+static bool step_last_may_empty(struct operation *operation, const struct model_view *view)
 {
     struct slot_set owned =
         model_view_slots(view, &operation->plan.nodes[operation->move->source].id);
     for (size_t i = 0; i < view->move_count; i++)
         slot_set_remove(&owned, view->moves[i].slot);
+    operation->move->last.empties = slot_set_is_subset(&owned, step_current(operation)->slots);
     return guard_may_empty_slots(&owned, step_current(operation)->slots);
 }
 
@@ -144,7 +146,7 @@ bool step_last_may_leave(struct operation *operation, struct moving_slot *slot)
     struct step_move *move = operation->move;
     if (step_current(operation)->left_behind || client_now() - move->last.decided_at < FRESH_MS)
         return true;
-    move->last = (struct move_last){ .is_pending = true, .slot = slot };
+    move->last = (struct move_last){ .is_pending = true, .slot = slot, .empties = true };
     step_ask_words(operation, move->source, step_last_on_nodes, NULL, "CLUSTER", "NODES", NULL);
     return false;
 }

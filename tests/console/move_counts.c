@@ -111,6 +111,7 @@ static struct cluster *suspend_drain(void)
 Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CASE_TEST)
 {
     struct cluster *cluster = suspend_drain();
+    slotctl("-p %d check --dismiss", port); /* too early to accept anything */
     node_kill(target);
     finish_move();
     cr_expect(slotctl_printed("stopped before its last slot"), "%s", slotctl_output);
@@ -128,6 +129,19 @@ Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_lost_keys,
     lose_moved_keys();
     finish_move();
     cr_expect(slotctl_printed("are lost"), "%s", slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
+Test(move_counts, a_resumed_drain_compares_the_keys_of_its_first_run, LONG_TEST)
+{
+    struct cluster *cluster = suspend_drain();
+    kill(pid, SIGINT);
+    finish_move();
+    node_kill(target);
+    node_restart(target);
+    cluster_wait_ok(cluster, 30000);
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("may be lost"), "%s",
+        slotctl_output);
     cr_expect(node_has_role(source, "master"));
 }
 
