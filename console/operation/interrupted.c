@@ -156,14 +156,13 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
     entries->count = kept;
 }
 
-bool interrupted_is_draining(const struct node_id *node)
+int interrupted_find_drained(const struct model *model, const struct node_id *node)
 {
     struct operation_entries entries;
-    bool found = false;
+    int found = MODEL_NOBODY;
     operation_file_read_all(&entries);
-    for (size_t i = 0; i < entries.count; i++)
-        found |=
-            json_object_get(json_object_get(entries.items[i].about, "empties"), node->text) != NULL;
+    for (size_t i = 0; i < entries.count && found == MODEL_NOBODY; i++)
+        found = operation_about_find_drained(entries.items[i].about, model, node->text);
     operation_file_free_all(&entries);
     return found;
 }

@@ -44,8 +44,9 @@ bool interrupted_find_lost_keys(const struct model *model, struct error *warning
  * been replaced, or has been forgotten. */
 bool interrupted_check_targets(
     const struct operation_entry *entry, const struct model *model, struct error *error);
-/* Whether a running or interrupted operation is to take all slots from this node. */
-bool interrupted_is_draining(const struct node_id *node);
+/* The current primary of the node's shard, if a running or interrupted operation is to take all its
+ * slots; otherwise MODEL_NOBODY. */
+int interrupted_find_drained(const struct model *model, const struct node_id *node);
 /* From now on, interrupted moves, restores and imports continue with the node that replaces another. */
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 

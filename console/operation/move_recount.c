@@ -118,27 +118,28 @@ static void move_recount_end_with_loss(
         move_recount_postpone(recount);
 }
 
+/* The target, if it is the process that has received the keys; otherwise NULL. */
+static const struct model_node *move_recount_find_same_target(const struct move_recount *recount)
+{
+    const char *run_id = recount->record.before[MOVE_TARGET].run_id;
+    int target = model_find_id(recount->model, &recount->record.ids[MOVE_TARGET]);
+    const struct model_node *node = target != MODEL_NOBODY ? recount->model->nodes[target] : NULL;
+    return node != NULL && run_id[0] != '\0' && strcmp(run_id, node->run_id) == 0 ? node : NULL;
+}
+
 /* The keys that the target has evicted without the user's consent. They may be from any slot. */
 static int64_t move_recount_count_evictions(const struct move_recount *recount)
 {
-    const struct move_record *record = &recount->record;
-    const struct move_stats *before = &record->before[MOVE_TARGET];
-    int target = model_find_id(recount->model, &record->ids[MOVE_TARGET]);
-    if (record->may_evict || target == MODEL_NOBODY)
-        return 0;
-    const struct model_node *node = recount->model->nodes[target];
-    return before->run_id[0] != '\0' && strcmp(before->run_id, node->run_id) == 0
-               ? node->figures.evicted - before->evicted
+    const struct model_node *target = move_recount_find_same_target(recount);
+    return target != NULL && !recount->record.may_evict
+               ? target->figures.evicted - recount->record.before[MOVE_TARGET].evicted
                : 0;
 }
 
-/* Whether the source has yet to give up its last slot in a drain, which may have been interrupted. */
-static bool move_recount_is_draining(const struct move_recount *recount)
+/* The source, or its successor, if it has yet to give up its last slot in a drain. */
+static int move_recount_find_drained(const struct move_recount *recount)
 {
-    const struct node_id *id = &recount->record.ids[MOVE_SOURCE];
-    int source = model_find_id(recount->model, id);
-    return source != MODEL_NOBODY && recount->model->nodes[source]->slot_count > 0 &&
-           interrupted_is_draining(id);
+    return interrupted_find_drained(recount->model, &recount->record.ids[MOVE_SOURCE]);
 }
 
 /* The record of a later move has only the keys that are left at the source. So this one is kept
@@ -161,7 +162,8 @@ static void move_recount_end_complete(struct move_recount *recount)
     bool is_complete = !is_unfinished || recount->record.status.is_complete;
     move_record_save_status(
         recount->file, &recount->record, (struct move_status){ .is_complete = is_complete });
-    move_recount_close(recount, !is_unfinished && !move_recount_is_draining(recount));
+    move_recount_close(
+        recount, !is_unfinished && move_recount_find_drained(recount) == MODEL_NOBODY);
 }
 
 /* --- what the model says --- */
@@ -174,7 +176,7 @@ static int move_recount_find(const struct move_recount *recount, enum move_end e
 /* Other moves may still be working on the slots that stay with the source. */
 static void move_recount_leave_out_staying(struct move_recount *recount)
 {
-    int source = move_recount_find(recount, MOVE_SOURCE);
+    int source = model_find_id(recount->model, &recount->source.id);
     for (unsigned s = 0; source != MODEL_NOBODY && s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &recount->model->slots[s];
         if (recount->record.keys[s] > 0 && slot->owner == source &&
@@ -436,6 +438,22 @@ static void move_recount_end_pass(struct move_recount *recount)
         recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
 }
 
+static bool move_recount_is_of_source(const struct move_recount *recount)
+{
+    if (node_id_equal(&recount->record.ids[MOVE_SOURCE], &recount->source.id))
+        return true;
+    int drained = move_recount_find_drained(recount); /* after a failover */
+    return drained != MODEL_NOBODY && drained == model_find_id(recount->model, &recount->source.id);
+}
+
+/* Whether the keys had all arrived, and the target hasn't been restarted or replaced since. */
+static bool move_recount_is_up_to_date(const struct move_recount *recount)
+{
+    const struct model_node *target = move_recount_find_same_target(recount);
+    return recount->record.status.is_complete && target != NULL && !target->replica &&
+           !model_node_is_lost(target);
+}
+
 static bool move_recount_read_next(struct move_recount *recount)
 {
     struct move_recount_source *source = &recount->source;
@@ -447,7 +465,7 @@ static bool move_recount_read_next(struct move_recount *recount)
     bool has_source = move_recount_has_source(recount);
     while ((recount->file = move_record_open_next(
                 recount->model, has_source, recount->cursor, &recount->record)) != NULL) {
-        if (!has_source || node_id_equal(&recount->record.ids[MOVE_SOURCE], &source->id))
+        if (!has_source || move_recount_is_of_source(recount))
             return true;
         move_record_close(recount->file, false);
     }
@@ -461,8 +479,8 @@ static void move_recount_open_next(struct move_recount *recount)
     recount->is_partial = false;
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
-    else if (!move_recount_has_source(recount) && recount->record.status.is_complete)
-        move_recount_close(recount, !move_recount_is_draining(recount));
+    else if (!move_recount_has_source(recount) && move_recount_is_up_to_date(recount))
+        move_recount_close(recount, move_recount_find_drained(recount) == MODEL_NOBODY);
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

@@ -57,6 +57,9 @@ json_t *operation_about_commands(const json_t *about, bool back, const struct mo
 /* A node that has given away its last slot and is in another shard now, so that the commands of
  * "back" would move slots to the wrong primary. MODEL_NOBODY: there is none. */
 int operation_about_find_emptied(const json_t *about, const struct model *model);
+/* The current primary of the shard of the node with this ID, if the operation has yet to take the
+ * last slot from that shard; otherwise MODEL_NOBODY. */
+int operation_about_find_drained(const json_t *about, const struct model *model, const char *node);
 /* A node that stands for its shard in these commands, but has been moved to another one since the
  * plan was made. MODEL_NOBODY: there is none. */
 int operation_about_find_moved(

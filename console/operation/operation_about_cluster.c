@@ -145,6 +145,21 @@ int operation_about_find_emptied(const json_t *about, const struct model *model)
     return MODEL_NOBODY;
 }
 
+int operation_about_find_drained(const json_t *about, const struct model *model, const char *node)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach(json_object_get(about, "empties"), id, value)
+    {
+        int primary = operation_about_find_primary(model, about, id);
+        if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 &&
+            primary == operation_about_find_primary(model, about, node) &&
+            !operation_about_is_emptied(model, about, id))
+            return primary;
+    }
+    return MODEL_NOBODY;
+}
+
 /* The ID of the primary in whose shard the node was when the plan was made. */
 static const char *operation_about_planned_primary(const json_t *about, const char *id)
 {

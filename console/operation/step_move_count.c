@@ -11,6 +11,7 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/step_move.h"
 #include <stdint.h>
@@ -164,8 +165,9 @@ static void step_count_end(struct operation *operation, const struct move_shortf
         step_count_fail(operation->move, "the move was stopped because its target restarted");
     }
     step_count_report_evictions(operation, shortfall->evicted);
-    if (!count->are_lost && operation->plan.nodes[operation->move->source].slots_after == 0 &&
-        !step_move_empties_source(operation)) {
+    if (!count->are_lost && !step_move_empties_source(operation) &&
+        interrupted_find_drained(operation->options.model, &count->record.ids[MOVE_SOURCE]) !=
+            MODEL_NOBODY) {
         /* The target may still fail before the source is emptied. */
         move_record_save_status(
             count->file, &count->record, (struct move_status){ .is_complete = is_settled });

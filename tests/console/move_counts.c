@@ -89,11 +89,10 @@ Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
         slotctl_printed("MIGRATE failed") && slotctl_printed(both_lost), "%s", slotctl_output);
 }
 
-/* Suspends a drain when `target` has all its slots, and the other target is receiving some. */
-static struct cluster *suspend_drain(void)
+static struct cluster *begin_drain(void)
 {
-    struct cluster *cluster =
-        cluster_start(3, 0, "cluster-require-full-coverage no\nenable-debug-command yes\n");
+    struct cluster *cluster = cluster_start(3, 0,
+        "cluster-require-full-coverage no\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n");
     source = cluster->nodes[0];
     port = node_port(source);
     cluster_fill(cluster, "key:", 9000);
@@ -102,6 +101,12 @@ static struct cluster *suspend_drain(void)
     pid = slotctl_start(scratch_path("move.out"),
         scratch_printf(
             "-p %d --move-method atomic --rate 500 --yes rebalance --weight %d=0", port, port));
+    return cluster;
+}
+
+/* Suspends the drain when `target` has all its slots, and the other target is receiving some. */
+static struct cluster *suspend_second_move(struct cluster *cluster)
+{
     wait_until(60000, node_integer(source, "DBSIZE") < 1300);
     kill(pid, SIGSTOP);
     target = cluster->nodes[node_integer(cluster->nodes[1], "DBSIZE") > 4300 ? 1 : 2];
@@ -110,7 +115,7 @@ static struct cluster *suspend_drain(void)
 
 Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CASE_TEST)
 {
-    struct cluster *cluster = suspend_drain();
+    struct cluster *cluster = suspend_second_move(begin_drain());
     slotctl("-p %d check --dismiss", port); /* too early to accept anything */
     node_kill(target);
     finish_move();
@@ -124,7 +129,7 @@ Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_failed, CA
 
 Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_lost_keys, LONG_TEST)
 {
-    suspend_drain();
+    suspend_second_move(begin_drain());
     slotctl("-p %d status", port); /* must not discard the counts of the finished move */
     lose_moved_keys();
     finish_move();
@@ -134,15 +139,59 @@ Test(move_counts, a_source_is_not_emptied_after_an_earlier_target_has_lost_keys,
 
 Test(move_counts, a_resumed_drain_compares_the_keys_of_its_first_run, LONG_TEST)
 {
-    struct cluster *cluster = suspend_drain();
+    suspend_second_move(begin_drain());
     kill(pid, SIGINT);
+    finish_move();
+    lose_moved_keys();
+    slotctl("-p %d status", port); /* must not discard the counts */
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("are lost"), "%s",
+        slotctl_output);
+    cr_expect(node_has_role(source, "master"));
+}
+
+Test(move_counts, check_reports_the_loss_in_a_finished_move_of_a_killed_drain, LONG_TEST)
+{
+    struct cluster *cluster = suspend_second_move(begin_drain());
+    kill(pid, SIGKILL);
     finish_move();
     node_kill(target);
     node_restart(target);
     cluster_wait_ok(cluster, 30000);
-    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("may be lost"), "%s",
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("restarted during the move"), "%s", slotctl_output);
+}
+
+Test(move_counts, the_counts_of_a_drain_outlast_a_failover_of_its_source, LONG_TEST)
+{
+    struct cluster *cluster = suspend_second_move(begin_drain());
+    kill(pid, SIGINT);
+    finish_move();
+    source = cluster_add_node(cluster, NULL);
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(source), port), 0, "%s",
+        slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    slotctl("-p %d status", port);
+    lose_moved_keys();
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("are lost"), "%s",
         slotctl_output);
     cr_expect(node_has_role(source, "master"));
+}
+
+/* resume runs each move as a plan of its own, and only the last of these empties the source. */
+Test(move_counts, a_resumed_drain_compares_the_keys_of_its_own_moves, LONG_TEST)
+{
+    struct cluster *cluster = begin_drain();
+    wait_until(60000, node_integer(source, "DBSIZE") < 2950);
+    kill(pid, SIGINT);
+    finish_move();
+    node_expect(cluster->nodes[1], "OK", "SAVE");
+    node_expect(cluster->nodes[2], "OK", "SAVE");
+    pid = slotctl_start(scratch_path("move.out"),
+        scratch_printf("-p %d --move-method atomic --rate 500 --yes resume 1", port));
+    suspend_second_move(cluster);
+    lose_moved_keys();
+    finish_move();
+    cr_expect(node_has_role(source, "master"), "%s", slotctl_output);
 }
 
 /* The source is a new node with the slots 0-99. */
