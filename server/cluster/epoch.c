@@ -13,9 +13,9 @@
  * nodes in the cluster this can happen as it can among Redis nodes.)
  *
  * A primary votes once per epoch. Replicas of different shards that used the same epoch would split
- * the vote, so the shards take turns: with P primaries, each gets every P-th even epoch. When
- * elections coincide, the one with the highest epoch gets all votes, and the others restart once it
- * is won.
+ * the vote, so the shards take turns: with P primaries, each gets every P-th even epoch. Their
+ * order is that of their slots, which no failover changes. When elections coincide, the one with
+ * the highest epoch gets all votes, and the others restart once it is won.
  *
  * Two nodes that did not ask may still have the same epoch. When they hear of each other, the one
  * with the smaller ID takes a new one. If one of them is gone by then, other nodes tell the
@@ -79,19 +79,30 @@ static uint64_t epoch_for_claim(const struct cluster *cluster)
     return (epoch_highest(cluster) + 1) | 1;
 }
 
+/* The node's lowest slot below `end`; otherwise `end`. */
+static unsigned epoch_find_first_slot(
+    const struct cluster *cluster, const struct cluster_node *node, unsigned end)
+{
+    unsigned slot = 0;
+    while (slot < end && cluster->slots.owner[slot] != node)
+        slot++;
+    return slot;
+}
+
 /* The failed primary may have saved a new epoch without announcing it. If that were the higher one,
  * it would win its slots back when it returns. One such epoch is allowed for, so a slot migration
  * takes the next only when the last is known (epoch_is_known). */
 uint64_t epoch_for_election(const struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
+    unsigned first = epoch_find_first_slot(cluster, primary, SLOT_COUNT);
     uint64_t shards = 1, turn = 0, next = (epoch_for_claim(cluster) + 1) / 2;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (node == primary || !node_votes(node))
             continue;
         shards++;
-        turn += memcmp(node->id.text, primary->id.text, NODE_ID_LEN) < 0;
+        turn += epoch_find_first_slot(cluster, node, first) < first;
     }
     return 2 * (next + (turn + shards - next % shards) % shards);
 }
