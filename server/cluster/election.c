@@ -36,7 +36,9 @@
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling with
  * a higher offset does. That sibling may be cut off from the voters, so while a majority is
- * reachable, the wait is limited to the duration of one election for each better sibling.
+ * reachable, the wait is limited to the duration of one election for each better sibling. Meanwhile,
+ * the replica keeps a restarted primary from serving clients. A primary that runs Redis or Valkey
+ * can't be held back, so there is no such wait if it has lost its data.
  *
  * A replica first applies all writes of its primary that it has received.
  *
@@ -202,7 +204,7 @@ static void election_update_rank(struct cluster *cluster, uint64_t offset)
 {
     struct election *election = &cluster->election;
     unsigned rank = election_get_rank(cluster, offset);
-    if (cluster->manual_failover.deadline != 0 || rank <= election->rank)
+    if (election_is_manual(cluster) || rank <= election->rank)
         return;
     if (election->start_time < cluster->now + DELAY) /* the sibling's delay may only begin now */
         election->start_time = cluster->now + DELAY;
@@ -243,8 +245,7 @@ static bool election_awaits_stream(
 
 static bool election_awaits_sibling(const struct cluster *cluster)
 {
-    if (cluster->manual_failover.deadline != 0 ||
-        cluster->now - cluster->election.scheduled >= SILENT_DELAY)
+    if (election_is_manual(cluster) || cluster->now - cluster->election.scheduled >= SILENT_DELAY)
         return false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
@@ -286,7 +287,9 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
 {
     struct election_wait *wait = &cluster->election.wait;
     struct election_rivals rivals = election_find_rivals(cluster, replication);
-    if (cluster->manual_failover.deadline != 0)
+    if (election_is_manual(cluster) ||
+        (replication->primary_lost_data &&
+            link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER))
         return false;
     if (rivals.asking == 0)
         return cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
@@ -296,8 +299,19 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
         return false;
     wait->until = cluster->now;
     wait->offset = rivals.asking;
-    election_log_reason(cluster, "Another replica has more data, and is asking for votes.");
     return true;
+}
+
+/* Keeps a primary that has lost its data from serving clients until the election begins. */
+static void election_hold_primary(
+    struct cluster *cluster, const struct cluster_replication *replication)
+{
+    struct cluster_node *primary = cluster->myself->primary;
+    if (!replication->primary_lost_data || link_get_peer(primary) == LINK_PEER_OTHER ||
+        cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+        return;
+    cluster->election.last_request = cluster->now;
+    outgoing_header_only(cluster, primary, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION);
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -366,13 +380,10 @@ static void election_continue(
 {
     struct election *election = &cluster->election;
     bool must_force = replication->primary_lost_data && !election->forced;
-    bool is_superseded = epoch_highest_claim(cluster) >= election->epoch;
-    if (!is_superseded && election->votes >= health_get_majority(cluster))
-        election_win(cluster);
-    else if (election_yields(cluster, replication))
-        return;
-    else if (is_superseded)
+    if (epoch_highest_claim(cluster) >= election->epoch)
         election_begin(cluster);
+    else if (election->votes >= health_get_majority(cluster))
+        election_win(cluster);
     else if (must_force || cluster->now - election->last_request >= REQUEST_AGAIN)
         election_request_votes(cluster);
 }
@@ -402,12 +413,17 @@ void election_check(struct cluster *cluster)
             "'cluster-replica-validity-factor' configuration option.");
         return;
     }
+    if (election_yields(cluster, &replication)) {
+        election_log_reason(cluster, "Waiting for another replica that has more data.");
+        election->requested = false; /* votes that are in flight don't count any more */
+        election_hold_primary(cluster, &replication);
+        return;
+    }
     /* In a pause between two elections, a primary without its data would begin to serve clients,
      * and a sibling with less data would ask for votes. */
     if (cluster->now - election->start_time >
         (replication.primary_lost_data ? timeout : timeout * 2)) {
-        if (election->requested && cluster->now - election->last_request < ASKING &&
-            !election_yields(cluster, &replication))
+        if (election->requested && cluster->now - election->last_request < ASKING)
             election_begin(cluster);
         else
             election_schedule(cluster, &replication);
@@ -419,11 +435,11 @@ void election_check(struct cluster *cluster)
             election_log_reason(cluster, "Failover attempt expired.");
         return;
     }
+    election_hold_primary(cluster, &replication);
     election_update_rank(cluster, replication.offset);
     if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&
-             !election_yields(cluster, &replication) &&
              (cluster->now >= election->start_time ||
                  election_may_start_early(cluster, &replication)))
         election_begin(cluster);

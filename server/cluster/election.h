@@ -17,7 +17,7 @@ struct election {
     int64_t scheduled;       /* when this node found that it should stand for election */
     int64_t start_time;      /* when it starts or has started; 0: there was none */
     int64_t fast_start_time; /* the earlier start after a crash; 0: not chosen yet */
-    int64_t last_request;    /* when votes were last asked for */
+    int64_t last_request;    /* when an AUTH_REQUEST was last sent */
     bool requested;          /* votes have been asked for */
     bool forced;             /* the last request was made although the primary is up */
     unsigned votes, rank;

@@ -251,12 +251,15 @@ static void receive_publish(struct cluster *cluster, struct incoming *in)
 
 static void receive_auth_request(struct cluster *cluster, struct incoming *in)
 {
+    uint8_t flags = in->message->message_flags;
+    bool is_own_replica = in->sender->primary == cluster->myself;
+    if (is_own_replica && (flags & (MESSAGE_FORCE_VOTE | MESSAGE_NO_ELECTION)) != 0)
+        health_note_candidate(cluster);
+    if ((flags & MESSAGE_NO_ELECTION) != 0)
+        return;
     in->sender->candidate_time = cluster->now;
-    if (in->sender->primary == cluster->myself) {
+    if (is_own_replica)
         lease_contested(cluster, in->message);
-        if ((in->message->message_flags & MESSAGE_FORCE_VOTE) != 0)
-            health_note_candidate(cluster);
-    }
     vote_requested(cluster, in->sender, in->message);
 }
 

@@ -458,6 +458,55 @@ Test(cluster_state, the_best_replica_that_can_get_votes_wins_when_the_voters_ret
     }
 }
 
+Test(cluster_state, a_replica_that_waits_for_a_better_one_keeps_an_empty_primary_from_serving)
+{
+    struct sim *sim = sim_create_formed(7, 3, 1);
+    sim_isolate(sim, 6);
+    sim_run(sim, 500);
+    sim_kill(sim, 0);
+    sim_heal(sim);
+    sim_lose_data(sim, 0);
+    sim_drop_connects(sim, 3, true);
+    for (unsigned voter = 1; voter < 3; voter++)
+        sim_cut(sim, 3, voter, true);
+    sim_start(sim, 0);
+    for (int ms = 0; ms < 4 * SIM_TIMEOUT && sim_owns_slots(sim, 0); ms += 50) {
+        cr_assert_not(sim_takes_writes(sim, 0), "after %d ms", ms);
+        sim_run(sim, 50);
+    }
+    cr_assert(sim_owns_slots(sim, 6));
+    sim_free(sim);
+}
+
+Test(
+    cluster_state, a_replica_gives_up_its_election_when_a_better_one_asks_for_votes, SHORTENED_TEST)
+{
+    for (uint64_t seed = (uint64_t)test_amount(12, 4); seed > 0; seed--) {
+        struct sim *sim = sim_create_formed(7, 3, seed);
+        struct error error;
+        sim_isolate(sim, 6);
+        sim_run(sim, 500);
+        sim_kill(sim, 0);
+        sim_heal(sim);
+        sim_lose_data(sim, 0);
+        for (unsigned node = 1; node <= 3; node++)
+            sim_pause(sim, node);
+        sim_start(sim, 0);
+        sim_run(sim, 2500);
+        sim_resume(sim, 3);
+        sim_run(sim, 1500);
+        if (seed % 2 == 0) /* the primary never agrees to it */
+            cluster_failover(sim_cluster(sim, 6), CLUSTER_FAILOVER_PLAIN, sim_now(sim), &error);
+        sim_apply_effects(sim, 6);
+        sim_resume(sim, 1);
+        sim_resume(sim, 2);
+        cr_assert(
+            sim_run_until(sim, is_first_replaced, NULL, 4 * SIM_TIMEOUT), "seed %" PRIu64, seed);
+        cr_assert(sim_owns_slots(sim, 3), "seed %" PRIu64, seed);
+        sim_free(sim);
+    }
+}
+
 Test(cluster_state, waiting_for_a_better_replica_does_not_make_the_data_too_old, SHORTENED_TEST)
 {
     for (uint64_t seed = (uint64_t)test_amount(12, 3); seed > 0; seed--) {
