@@ -126,7 +126,11 @@ static void step_replica_on_link(
     bool syncs =
         !answers || (reply_field(info, "master_sync_in_progress", &link) && bytes_is(link, "1"));
     const struct model *model = operation->options.model;
-    int replica = step_node_index(operation, node);
+    int replica = step_node_index(operation, node),
+        primary = step_node_index(operation, step_current(operation)->peer);
+    /* A primary that can't write its snapshot is asked again and again. */
+    if (answers && primary != MODEL_NOBODY && model_node_has_disk_error(model->nodes[primary]))
+        syncs &= reply_field_number(info, "master_sync_read_bytes", 0) > 0;
     operation->waiting = up ? 0 : step_replica_count_idle(operation->waiting, syncs);
     if (up)
         step_ask_words(operation, node, step_replica_on_nodes, NULL, "CLUSTER", "NODES", NULL);
