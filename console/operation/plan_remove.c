@@ -138,7 +138,8 @@ static void plan_remove_note_unsaved(struct plan *plan, const struct model *mode
         return;
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != index && plan_primary_of(model, i) == primary &&
-            model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING)
+            model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING &&
+            (i == primary || model->nodes[i]->figures.link_up))
             return;
     plan_note(plan,
         "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
