@@ -341,7 +341,7 @@ static void load_library(struct node *node, const char *name, int result)
 
 static void function_libraries_are_not_left_behind(void)
 {
-    setenv("SLOTCTL_MOVE_METHOD", "atomic", 1); /* all slots move */
+    setenv("SLOTCTL_MOVE_METHOD", "atomic", 1);
     struct cluster *cluster = start_cluster();
     struct node *old = cluster->nodes[0], *new = cluster_add_node(cluster, NULL);
     int port = node_port(old);
@@ -355,6 +355,11 @@ static void function_libraries_are_not_left_behind(void)
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(new)), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("that no other primary has"), "%s", slotctl_output);
 
+    /* Moving all slots with MIGRATE would take 20 seconds of CPU time. */
+    node_expect(old, "OK", "CLUSTER DELSLOTSRANGE %d 16383", CLUSTER_FEW_SLOTS);
+    node_text(new, "CLUSTER DELSLOTSRANGE %d 16383", CLUSTER_FEW_SLOTS);
+    node_expect(new, "OK", "CLUSTER ADDSLOTSRANGE %d 16383", CLUSTER_FEW_SLOTS);
+    cluster_wait_ok(cluster, 30000);
     load_library(old, "second", 3);
     load_library(old, "third", 4);
     cr_expect_eq(

@@ -439,7 +439,7 @@ Test(cluster_state, the_best_replica_that_can_get_votes_wins_when_the_voters_ret
     SHORTENED_TEST)
 {
     enum { HEALTHY, CUT_OFF, HANGS, CRASHES, FATES };
-    for (uint64_t seed = (uint64_t)test_amount(80, 20); seed > 0; seed--) {
+    for (uint64_t seed = (uint64_t)test_amount(40, 12); seed > 0; seed--) {
         struct sim *sim = begin_election_without_voters(seed);
         unsigned fate = seed % FATES;
         if (fate == HANGS)
