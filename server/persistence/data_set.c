@@ -464,7 +464,8 @@ bool data_set_check_rdb(const char *path, bool whole, uint64_t *keys, struct err
         .verify = config_is(CONFIG_RDBCHECKSUM),
         .any_version = config_number(CONFIG_RDB_VERSION_CHECK) == CONFIG_ALL_VERSIONS,
         .repair = true };
-    struct rdb_load_options load = { .check = whole ? UINT64_MAX : CHECK_BYTES,
+    struct rdb_load_options load = { .check = CHECK_BYTES,
+        .skims = whole,
         .progress = data_set_continues_check,
         .function = data_set_check_library };
     struct rdb_load_result result;

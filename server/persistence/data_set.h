@@ -28,8 +28,9 @@ enum data_set_expired {
  * either is an error. False: the error names the file, and the keys read so far stay. */
 bool data_set_read_rdb(
     const char *path, enum data_set_expired expired, bool replace, struct error *error);
-/* Whether the RDB file can be read: checks all of it, or only its first 16 MB, without changing the
- * data set. *keys: how many it has in the databases that begin in that part. */
+/* Whether the RDB file can be read: checks its first 16 MB without changing the data set, and with
+ * `whole` also the structure, the types and the checksum of the rest. *keys: how many it has in the
+ * databases that begin in the checked part. */
 bool data_set_check_rdb(const char *path, bool whole, uint64_t *keys, struct error *error);
 /* Reads the append-only file. *found: there is one. False: as above. */
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error);

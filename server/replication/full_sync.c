@@ -1,6 +1,6 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
  * to a file first: the old data is deleted only when the whole snapshot is here, and
- * has been read once without an error. A version that this server does not know is detected from the
+ * has been checked (data_set_check_rdb). A version that this server does not know is detected from the
  * first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved first:
  * this may be the last one. */
 #include "server/replication/full_sync.h"
@@ -28,7 +28,8 @@
 
 enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 
-static char path[64]; /* set by full_sync_open */
+static char path[64];              /* set by full_sync_open */
+static atomic_bool has_newer_data; /* written by the thread of primary_link.c */
 
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -280,36 +281,63 @@ void full_sync_add_info(struct buffer *out)
     pthread_mutex_unlock(&last_copy.mutex);
 }
 
+bool full_sync_has_newer_data(void)
+{
+    return atomic_load(&has_newer_data);
+}
+
+static enum full_sync_result full_sync_prepare(
+    const struct journal *journal, struct full_sync_guard guard, int *database, struct error *error)
+{
+    uint64_t keys = 0;
+    struct origin origin = { 0 };
+    /* A replica without keys has nothing to lose, so it doesn't read the file twice. */
+    if (!data_set_check_rdb(path, data_set_count_keys() > 0, &keys, error))
+        return FULL_SYNC_UNREADABLE;
+    origin_read(path, &origin);
+    *database = origin.database;
+    if (guard.refuses_empty && keys == 0 && origin.is_from_slotd)
+        return FULL_SYNC_EMPTY;
+    return guard.must_save && !full_sync_keep_data(journal, keys, error) ? FULL_SYNC_UNSAVED
+                                                                         : FULL_SYNC_DONE;
+}
+
+/* A snapshot with all the writes of this node may be the last copy of the others. So once it is
+ * here, a promotion waits until it is loaded. Otherwise, a promotion keeps this node's data for as
+ * long as possible. */
+static enum full_sync_result full_sync_replace_data(struct journal *journal,
+    const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
+    int *database, struct error *error)
+{
+    enum full_sync_result result =
+        guard.must_save ? full_sync_prepare(journal, guard, database, error) : FULL_SYNC_DONE;
+    if (result != FULL_SYNC_DONE)
+        return result;
+    if (!role_begin_load(generation))
+        return FULL_SYNC_STOPPED;
+    atomic_store(&has_newer_data, true);
+    if (!guard.must_save)
+        result = full_sync_prepare(journal, guard, database, error);
+    if (result == FULL_SYNC_DONE) {
+        log_write(LOG_NOTICE, "Loading DB in memory");
+        if (full_sync_load(journal, position, generation, error))
+            full_sync_keep_file(); /* before a promoted node could save newer data */
+        else
+            result = FULL_SYNC_UNLOADED;
+    }
+    atomic_store(&has_newer_data, false);
+    role_end_load();
+    return result;
+}
+
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
     int *database, struct error *error)
 {
-    uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, error);
     full_sync_set_loading(&socket->transport);
-    /* A replica without keys has nothing to lose, and saves the time to read the file twice. */
-    if (result == FULL_SYNC_DONE &&
-        !data_set_check_rdb(path, data_set_count_keys() > 0, &keys, error))
-        result = FULL_SYNC_UNREADABLE;
-    struct origin origin = { 0 };
     if (result == FULL_SYNC_DONE)
-        origin_read(path, &origin);
-    if (result == FULL_SYNC_DONE && guard.refuses_empty && keys == 0 && origin.is_from_slotd)
-        result = FULL_SYNC_EMPTY;
-    if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(journal, keys, error))
-        result = FULL_SYNC_UNSAVED;
-    if (result == FULL_SYNC_DONE) {
-        result = FULL_SYNC_STOPPED;
-        if (role_begin_load(generation)) {
-            *database = origin.database;
-            log_write(LOG_NOTICE, "Loading DB in memory");
-            result = full_sync_load(journal, position, generation, error) ? FULL_SYNC_DONE
-                                                                          : FULL_SYNC_UNLOADED;
-            if (result == FULL_SYNC_DONE) /* before a promoted node could save newer data */
-                full_sync_keep_file();
-            role_end_load();
-        }
-    }
+        result = full_sync_replace_data(journal, position, generation, guard, database, error);
     full_sync_set_loading(NULL);
     unlink(path);
     return result;

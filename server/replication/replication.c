@@ -86,7 +86,7 @@ struct cluster_replication replication_for_cluster(void)
         .disk_failed_ms = aof_fails && unwritten > unsaved ? unwritten : unsaved,
         .disk_stalled_ms = aof_fails ? 0 : unwritten,
         .behind = primary_link_is_behind(),
-        .has_data = status.has_data,
+        .has_data = status.has_data && !full_sync_has_newer_data(),
         .primary_lost_data = status.primary_lost_data,
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),

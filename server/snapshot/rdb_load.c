@@ -1,5 +1,6 @@
 #include "server/snapshot/rdb_load.h"
 
+#include "common/rdb_skip.h"
 #include "server/config/config.h"
 #include "server/snapshot/rdb_insert.h"
 #include "server/snapshot/rdb_value.h"
@@ -46,6 +47,11 @@ static bool rdb_load_key(struct rdb_inserter *inserter, struct rdb_reader *reade
     uint64_t start = rdb_reader_offset(reader);
     struct entry *entry = NULL;
     struct bytes string;
+    if (options->skims && start >= options->check && key->type != RDB_TYPE_MODULE &&
+        (key->type == RDB_TYPE_STRING || rdb_value_is_known(key->type))) {
+        key_delay(CONFIG_KEY_LOAD_DELAY, NULL);
+        return rdb_skip_value(reader, key, error);
+    }
     if (!rdb_load_value(reader, key, &string, &entry, error)) {
         if (rdb_reader_found_empty(reader))
             return rdb_load_skip_empty(key, options, result);
@@ -120,7 +126,7 @@ static bool rdb_load_records(struct store *store, struct rdb_inserter *inserter,
             return false;
         if (!rdb_load_report_progress(options, rdb_reader_offset(reader), &reported, error))
             return false;
-        if (options->check > 0 && rdb_reader_offset(reader) >= options->check)
+        if (options->check > 0 && !options->skims && rdb_reader_offset(reader) >= options->check)
             break;
     } while (record.kind != RDB_RECORD_END);
     result->bytes = rdb_reader_offset(reader);

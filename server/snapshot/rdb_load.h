@@ -16,6 +16,9 @@ struct rdb_load_options {
     /* Not 0: only checks whether the file can be read, up to the first record that ends after this
      * many bytes. Nothing is added to the store, which may be NULL. */
     uint64_t check;
+    /* The check continues to the end, but skips the values of known types. That finds what another
+     * version or a damaged transfer can cause, in a fraction of the time. */
+    bool skims;
     /* Called for each auxiliary field ("repl-id", "repl-offset", ...). May be NULL. */
     void (*aux)(void *context, struct bytes name, struct bytes value);
     /* Called for each function library. NULL: libraries are skipped. */
