@@ -232,6 +232,8 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
             primary_check_note_stopped(link);
+            /* It has restarted again, and may have its data this time. */
+            primary_link_set_lost_data(link->target.generation, false);
         }
         return END_RETRY;
     }

@@ -271,6 +271,63 @@ Test(last_copy_replica, replica_keeps_its_keys_if_it_cannot_load_the_end_of_a_sn
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
 }
 
+static void disconnect_replica(struct node *replica, struct node *primary)
+{
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+}
+
+Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_it_takes_over,
+    LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(1, 1, "%srdbcompression no\nrepl-backlog-size 16kb\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET {06S} small"); /* the first key of a snapshot */
+    disconnect_replica(replica, primary);
+    node_expect(primary, "*", "SETRANGE {06S} 17000000 x");
+    for (int i = 0; i < 10; i++) /* more than the backlog holds */
+        cluster_fill(cluster, "k", KEYS);
+    node_expect(
+        replica, "OK", "CONFIG SET key-load-delay 1000000 masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_log_has(replica, "Received 170"));
+    node_kill(primary);
+    wait_until(
+        20000, strstr(node_text(replica, "CLUSTER FAILOVER FORCE"), "never completed") != NULL);
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, strcmp(node_text(replica, "CLUSTER FAILOVER TAKEOVER"), "OK") == 0);
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+}
+
+Test(last_copy_replica, outdated_replica_does_not_replace_a_primary_that_is_loading_its_data,
+    LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET {06S} first");
+    disconnect_replica(replica, primary);
+    cluster_fill(cluster, "{06S}", KEYS);
+    for (int i = 0; i < 3; i++)
+        node_kill(cluster->nodes[i]);
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    node_add_config(primary, "appendonly no\n");
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "Starting a failover election"));
+    node_kill(primary);
+    node_add_config(primary,
+        "appendonly yes\nkey-load-delay 100000\nloading-process-events-interval-bytes 1024\n");
+    node_spawn(primary, NULL);
+    wait_until(20000, node_log_has(replica, "-LOADING"));
+    node_restart(cluster->nodes[1]);
+    node_restart(cluster->nodes[2]);
+    assert_for(2000, node_has_role(replica, "slave"));
+    node_expect(primary, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+}
+
 Test(last_copy_replica, replica_that_has_given_up_tries_again_and_replaces_an_empty_primary,
     VARIANT_TEST)
 {
