@@ -174,10 +174,9 @@ static bool election_is_data_fresh(
         return true;
     if (age > config->node_timeout)
         age -= config->node_timeout;
-    int64_t waited =
-        cluster->election.wait.until - cluster->election.wait.since; /* for a sibling */
-    return age >= 0 && age - waited <= config->replica_ping_period +
-                                           config->node_timeout * config->replica_validity_factor;
+    return age >= 0 &&
+           age - cluster->election.wait.excused <=
+               config->replica_ping_period + config->node_timeout * config->replica_validity_factor;
 }
 
 static void election_schedule(
@@ -258,8 +257,9 @@ static bool election_awaits_sibling(const struct cluster *cluster)
 /* The siblings that are reachable and have more data than this node. */
 struct election_rivals {
     unsigned count;
-    unsigned next;   /* those that are behind the one that this node has last waited for */
-    uint64_t asking; /* the highest offset of those that are standing for election; 0: none is */
+    unsigned next;      /* those that are behind the one that this node has last waited for */
+    int64_t asked_time; /* when one of them last asked for votes */
+    uint64_t asking;    /* the highest offset of those that are standing for election; 0: none is */
 };
 
 /* Unless the primary has lost its data, a sibling pauses between two attempts. */
@@ -274,6 +274,8 @@ static struct election_rivals election_find_rivals(
             !link_is_up(node) || node_has(node, NODE_FAIL | NODE_PFAIL))
             continue;
         rivals.count++;
+        if (node->candidate_time > rivals.asked_time)
+            rivals.asked_time = node->candidate_time;
         rivals.next += node->offset < cluster->election.wait.offset;
         if (node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
             node->offset > rivals.asking)
@@ -298,6 +300,7 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     if (cluster->now - wait->since > rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
         return false;
     wait->until = cluster->now;
+    wait->excused = rivals.asked_time > wait->since ? cluster->now - wait->since : 0;
     wait->offset = rivals.asking;
     return true;
 }

@@ -9,6 +9,9 @@ struct cluster;
 /* For siblings with more data that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
     int64_t since, until;
+    /* The ms that don't count toward the age of this node's data: the whole wait, if a sibling has
+     * asked a majority in vain. Otherwise the sibling's data would expire before this node's. */
+    int64_t excused;
     uint64_t offset; /* of the best of them, at `until` */
 };
 
