@@ -320,7 +320,8 @@ static void move_recount_count_all(struct move_recount *recount)
 static void move_recount_ask_stats(struct move_recount *recount);
 
 /* There are no earlier counters of a third node, so everything since its start counts. But the
- * successor of the source has received each MIGRATE as a DEL. */
+ * successor of the source has received each MIGRATE as a DEL, and so has the source since it became
+ * a replica. */
 static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;
@@ -330,6 +331,10 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
         return;
     }
     struct move_stats now = move_record_parse_stats(info, recount->asked == MOVE_SOURCE);
+    int source = move_recount_find(recount, MOVE_SOURCE);
+    if (recount->asked == MOVE_SOURCE && source != MODEL_NOBODY &&
+        recount->model->nodes[source]->replica)
+        now.emptied = MIN(now.emptied, recount->record.before[MOVE_SOURCE].emptied);
     if (recount->asked < MOVE_ENDS) {
         move_record_add_stats(&recount->record, recount->asked, &now, &recount->shortfall);
     } else {
@@ -401,6 +406,10 @@ static void move_recount_count(struct move_recount *recount)
     struct slot_set slots = { { 0 } };
     if (move_recount_has_source(recount))
         move_recount_leave_out_staying(recount);
+    if (recount->source.may_evict && !recount->record.may_evict) {
+        recount->record.may_evict = true;
+        move_record_save_header(recount->file, &recount->record);
+    }
     if (!move_recount_is_possible(recount)) {
         move_recount_postpone(recount);
         return;

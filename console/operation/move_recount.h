@@ -19,7 +19,8 @@ struct move_recount *move_recount_start(struct model *model);
 /* A primary that may be about to give up its last slot. */
 struct move_recount_source {
     struct node_id id;
-    struct slot_set leaving;           /* the last slots of the move */
+    struct slot_set leaving; /* the last slots of the move */
+    bool may_evict; /* the user has accepted evictions, which also affect the earlier moves */
     const struct move_record *unsaved; /* of that move, if it has no file; otherwise NULL */
     /* Called once, from the loop; it may stop the recount. `loss` describes the first loss, or is
      * NULL. is_complete: all keys were counted, except where a user has dismissed an earlier failure. */

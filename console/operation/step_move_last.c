@@ -103,6 +103,7 @@ static void step_last_compare(struct operation *operation)
     struct step_move *move = operation->move;
     struct move_recount_source source = { .id = operation->plan.nodes[move->source].id,
         .leaving = move->left,
+        .may_evict = move->count.record.may_evict,
         .unsaved = move->count.has_keys && move->count.file == NULL ? &move->count.record : NULL,
         .done = step_last_on_compared,
         .context = operation };
