@@ -15,6 +15,21 @@ static int64_t recovery_count_missed_bytes(
                : 0;
 }
 
+/* For a former primary that has never connected to its successor, so that it can't say when it lost
+ * contact: whether an earlier process of that successor was seen with its replication history. */
+static bool recovery_has_restarted_successor(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_last_seen *seen = &primary->last_seen;
+    const char *replid = replica->figures.replid;
+    if (replica->figures.link_down_for >= 0 || replid[0] == '\0')
+        return false;
+    if (replica->last_seen.is_split && replica->last_seen.is_replica)
+        return strcmp(replica->last_seen.replid, replid) == 0;
+    return strcmp(seen->run_id, primary->run_id) != 0 &&
+           (strcmp(seen->replid, replid) == 0 || strcmp(seen->replid2, replid) == 0);
+}
+
 /* Whether the primary has been started since the replica was last connected. A replica that can't
  * say when that was has been restarted, too, unless it has a backlog from its time as a primary.
  * A promoted primary keeps the backlog of the old history, but one that has loaded a file has none
@@ -46,7 +61,8 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
 {
     const struct model_figures *its = &primary->figures;
     bool was_primary = replica->figures.link_down_for < 0 && recovery_started_empty(replica);
-    return !was_primary && recovery_was_restarted(its, &replica->figures) &&
+    return (recovery_has_restarted_successor(primary, replica) ||
+               (!was_primary && recovery_was_restarted(its, &replica->figures))) &&
            strcmp(its->replid2, replica->figures.replid) != 0 &&
            (its->keys == 0 || recovery_started_empty(primary));
 }
@@ -61,16 +77,18 @@ bool recovery_is_refilled(const struct model_node *primary, const struct model_n
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
  * had fewer keys. */
 static bool recovery_has_gone_back(
-    const struct model_figures *primary, const struct model_figures *replica)
+    const struct model_node *primary_node, const struct model_node *replica_node)
 {
+    const struct model_figures *primary = &primary_node->figures, *replica = &replica_node->figures;
+    bool was_restarted = recovery_was_restarted(primary, replica) ||
+                         recovery_has_restarted_successor(primary_node, replica_node);
     int64_t missed = recovery_count_missed_bytes(primary, replica);
     bool had_fewer =
         (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
-           (missed > 0 && recovery_was_restarted(primary, replica) &&
-               (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
+           (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
 }
 
 /* The primary of a disconnected replica whose keys a synchronization would replace with another
@@ -143,8 +161,7 @@ bool recovery_is_last_copy(const struct model *model, int replica)
     bool has_all_writes = strcmp(primary->figures.replid2, own->replid) == 0 && own->offset > 0 &&
                           primary->figures.second_offset > own->offset;
     return (own->keys - own->expires > 2 * primary->figures.keys && !has_all_writes) ||
-           recovery_has_gone_back(&primary->figures, own) ||
-           recovery_came_back_empty(primary, node);
+           recovery_has_gone_back(primary, node) || recovery_came_back_empty(primary, node);
 }
 
 /* A replica of Redis or Valkey will replace its keys with whatever its primary is loading. slotd
@@ -257,5 +274,5 @@ int recovery_find_last_copy(const struct model *model, int primary)
 bool recovery_is_restart_certain(const struct model_node *primary, const struct model_node *replica)
 {
     return primary->figures.uptime <= replica->figures.link_down_for ||
-           recovery_has_gone_back(&primary->figures, &replica->figures);
+           recovery_has_gone_back(primary, replica);
 }

@@ -105,3 +105,22 @@ Test(lost_keys, keys_that_the_last_copy_lacks_are_reported_at_once, LONG_TEST)
     wait_until(20000, node_in_sync(primary, replica));
     expect_loss(NULL);
 }
+
+Test(lost_keys, a_former_primary_that_has_never_connected_can_have_the_last_copy, LONG_TEST)
+{
+    start_with_keys(900);
+    synchronize();
+    struct node *former = primary;
+    node_expect(former, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    expect_loss(NULL);
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(former, "slave"));
+    primary = replica;
+    replica = former;
+    restart_primary();
+    cluster_fill(cluster, "new", 800);
+    for (int run = 0; run < 2; run++)
+        cr_expect(
+            slotctl_finds(scratch_printf("-p %d", node_port(primary)), "last-copy", "problem", ""),
+            "%s", slotctl_output);
+}
