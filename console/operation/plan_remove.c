@@ -161,8 +161,12 @@ bool plan_remove(
         return false;
     int removed = plan_add_node(plan, model, node);
     int unsaved = plan_remove_find_unsaved(model, node);
-    if (unsaved != MODEL_NOBODY)
+    if (unsaved != MODEL_NOBODY && !accepts_loss) {
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
+        plan_note(plan,
+            "the files of %s are emptied, so its primary saves first; --accept-loss skips that",
+            finding_node_name(model, node).text);
+    }
     if (!model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);
@@ -190,7 +194,7 @@ bool plan_remove(
             "don't reuse the node's address until every unreachable member is removed, or is back "
             "and has run CLUSTER FORGET %s: with Redis, a shard could lose all its keys",
             model->nodes[node]->id.text);
-    plan->steps[0].accepts_loss = is_risky;
+    plan->steps[0].accepts_loss = is_risky || (accepts_loss && unsaved != MODEL_NOBODY);
     /* See plan_add_new_id. It comes last, so that an interrupted run still finds the node. */
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);
