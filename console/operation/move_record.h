@@ -23,8 +23,9 @@ struct move_stats {
 };
 
 struct move_status {
-    /* No key was missing at the end. The record is kept only for the last slot of a drain. */
-    int64_t is_complete;
+    /* The record was kept after a comparison without a loss, and has the counts of that time. */
+    int32_t is_compared;
+    int32_t unmoved;    /* slots that the source still had then */
     int64_t refused_at; /* when it first stopped a move, because it couldn't be counted; Unix ms */
 };
 

@@ -99,8 +99,9 @@ static void move_recount_postpone(struct move_recount *recount)
     struct move_record *record = &recount->record;
     bool has_source = move_recount_has_source(recount);
     if (has_source && record->status.refused_at == 0)
-        move_record_save_status(
-            recount->file, record, (struct move_status){ .refused_at = client_wall_clock() });
+        move_record_save_status(recount->file, record,
+            (struct move_status){
+                record->status.is_compared, record->status.unmoved, client_wall_clock() });
     bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
     recount->postponed += !is_dismissed;
     move_recount_close(recount, false);
@@ -156,14 +157,31 @@ static void move_recount_end_complete(struct move_recount *recount)
         move_recount_end_with_loss(recount, false, &text);
         return;
     }
-    bool is_unfinished = move_recount_has_source(recount);
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        is_unfinished |= recount->record.keys[s] > 0 && open_slots_has(recount->model, s);
-    bool is_complete = !is_unfinished || recount->record.status.is_complete;
-    move_record_save_status(
-        recount->file, &recount->record, (struct move_status){ .is_complete = is_complete });
-    move_recount_close(
-        recount, !is_unfinished && move_recount_find_drained(recount) == MODEL_NOBODY);
+    struct move_status status = recount->record.status;
+    status.refused_at = 0;
+    if (move_recount_has_source(recount)) { /* the move may still be running */
+        move_record_save_status(recount->file, &recount->record, status);
+        move_recount_close(recount, false);
+        return;
+    }
+    const struct model *model = recount->model;
+    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]);
+    int primary = source != MODEL_NOBODY ? plan_primary_of(model, source) : MODEL_NOBODY;
+    bool any_open = false;
+    status = (struct move_status){ .is_compared = true };
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        bool is_open = recount->record.keys[s] > 0 && open_slots_has(model, s);
+        any_open |= is_open;
+        status.unmoved +=
+            is_open || (recount->record.keys[s] > 0 && model->slots[s].owner == primary);
+        if (slot_set_has(&recount->shortfall.slots, s)) {
+            recount->record.keys[s] =
+                (uint32_t)(recount->slot_keys[s] + (is_open ? model->open_keys[s] : 0));
+            move_record_save_slot(recount->file, &recount->record, s);
+        }
+    }
+    move_record_save_status(recount->file, &recount->record, status);
+    move_recount_close(recount, !any_open && move_recount_find_drained(recount) == MODEL_NOBODY);
 }
 
 /* --- what the model says --- */
@@ -320,8 +338,8 @@ static void move_recount_count_all(struct move_recount *recount)
 static void move_recount_ask_stats(struct move_recount *recount);
 
 /* There are no earlier counters of a third node, so everything since its start counts. But the
- * successor of the source has received each MIGRATE as a DEL, and so has the source since it became
- * a replica. */
+ * successor of the source has received each MIGRATE as a DEL, and so has the source if it has become
+ * a replica. After a comparison, its DELs can only concern the slots that it still had. */
 static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;
@@ -331,10 +349,10 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
         return;
     }
     struct move_stats now = move_record_parse_stats(info, recount->asked == MOVE_SOURCE);
-    int source = move_recount_find(recount, MOVE_SOURCE);
-    if (recount->asked == MOVE_SOURCE && source != MODEL_NOBODY &&
-        recount->model->nodes[source]->replica)
-        now.emptied = MIN(now.emptied, recount->record.before[MOVE_SOURCE].emptied);
+    const struct move_status *status = &recount->record.status;
+    if (recount->asked == MOVE_SOURCE && status->is_compared)
+        now.emptied =
+            MIN(now.emptied, recount->record.before[MOVE_SOURCE].emptied + status->unmoved);
     if (recount->asked < MOVE_ENDS) {
         move_record_add_stats(&recount->record, recount->asked, &now, &recount->shortfall);
     } else {
@@ -459,8 +477,9 @@ static bool move_recount_is_of_source(const struct move_recount *recount)
 static bool move_recount_is_up_to_date(const struct move_recount *recount)
 {
     const struct model_node *target = move_recount_find_same_target(recount);
-    return recount->record.status.is_complete && target != NULL && !target->replica &&
-           !model_node_is_lost(target);
+    const struct move_status *status = &recount->record.status;
+    return status->is_compared && status->unmoved == 0 && status->refused_at == 0 &&
+           target != NULL && !target->replica && !model_node_is_lost(target);
 }
 
 static bool move_recount_read_next(struct move_recount *recount)

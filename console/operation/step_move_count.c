@@ -169,8 +169,11 @@ static void step_count_end(struct operation *operation, const struct move_shortf
         interrupted_find_drained(operation->options.model, &count->record.ids[MOVE_SOURCE]) !=
             MODEL_NOBODY) {
         /* The target may still fail before the source is emptied. */
+        for (unsigned s = 0; is_settled && s < SLOT_COUNT; s++)
+            if (slot_set_has(&shortfall->slots, s))
+                move_record_save_slot(count->file, &count->record, s);
         move_record_save_status(
-            count->file, &count->record, (struct move_status){ .is_complete = is_settled });
+            count->file, &count->record, (struct move_status){ .is_compared = is_settled });
         is_settled = false;
     }
     move_record_close(count->file, is_settled);
@@ -313,6 +316,8 @@ static void step_count_on_keys(
         keys = 0; /* the slot has moved, but the target doesn't own it any more */
     if (keys >= 0)
         move_record_compare(&count->record, slot, keys, &count->shortfall);
+    if (keys >= 0 && keys < count->record.keys[slot])
+        count->record.keys[slot] = (uint32_t)keys; /* saved only if they aren't lost */
     if (keys < 0 && !count->is_given_up) {
         count->is_given_up = true;
         step_log(operation, "the keys that have arrived on %s could not be counted: %s",
