@@ -80,8 +80,13 @@ static bool slot_serving_set_field(unsigned number, enum slot_serving serving)
 {
     if (store_lock_number_unless_long(store, number))
         return false;
-    for (unsigned database = 0; database < store_databases(store); database++)
-        store_slot(store, database, number)->serving = (uint8_t)serving;
+    for (unsigned database = 0; database < store_databases(store); database++) {
+        struct slot *slot = store_slot(store, database, number);
+        slot->serving = (uint8_t)serving;
+        /* An import ends a moment later, but keys that clients can read must be counted, too. */
+        if (slot->hidden && store_slot_is_mine(serving))
+            store_set_hidden(store, slot, false);
+    }
     store_unlock_number(store, number);
     return true;
 }
