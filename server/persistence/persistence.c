@@ -269,6 +269,15 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
     return ok;
 }
 
+bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX])
+{
+    persistence_name_copy(name, clock_unix_ms());
+    if (rename(path, name) != 0)
+        return false;
+    persistence_remove_old_copies(name);
+    return true;
+}
+
 /* The append-only file is outdated if it was disabled for a while, or if the node has crashed before
  * the first rewrite after a full sync had ended. The next save would then overwrite an RDB file that
  * may be the only one with the data. */

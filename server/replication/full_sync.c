@@ -28,6 +28,7 @@
 
 enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 
+static char complete_path[80];     /* a second name, once all has arrived; set by full_sync_open */
 static char path[64];              /* set by full_sync_open */
 static atomic_bool has_newer_data; /* written by the thread of primary_link.c */
 
@@ -38,11 +39,22 @@ static struct {
     int64_t newline_ms;
 } loading;
 
+/* The primary may be gone, and then the snapshot has the last copy of its keys. */
+static void full_sync_keep_unloaded(void)
+{
+    char name[PERSISTENCE_NAME_MAX];
+    if (persistence_adopt_copy(complete_path, name))
+        log_write(LOG_WARNING,
+            "A snapshot from the primary had arrived, but was not loaded. It was kept as %s", name);
+}
+
 void full_sync_open(void)
 {
     snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb",
         (long long)config_number(config_port_id(false)));
     unlink(path);
+    snprintf(complete_path, sizeof(complete_path), "%s.complete", path);
+    full_sync_keep_unloaded();
 }
 
 /* ---- Receiving ---- */
@@ -313,9 +325,11 @@ static enum full_sync_result full_sync_replace_data(struct journal *journal,
         guard.must_save ? full_sync_prepare(journal, guard, database, error) : FULL_SYNC_DONE;
     if (result != FULL_SYNC_DONE)
         return result;
-    if (!role_begin_load(generation))
-        return FULL_SYNC_STOPPED;
     atomic_store(&has_newer_data, true);
+    if (!role_begin_load(generation)) {
+        atomic_store(&has_newer_data, false);
+        return FULL_SYNC_STOPPED;
+    }
     if (!guard.must_save)
         result = full_sync_prepare(journal, guard, database, error);
     if (result == FULL_SYNC_DONE) {
@@ -336,8 +350,13 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
 {
     enum full_sync_result result = full_sync_receive_file(socket, error);
     full_sync_set_loading(&socket->transport);
-    if (result == FULL_SYNC_DONE)
+    if (result == FULL_SYNC_DONE) {
+        bool is_linked = link(path, complete_path) == 0;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
+        if (is_linked && result != FULL_SYNC_DONE && role_generation() != generation)
+            full_sync_keep_unloaded();
+        unlink(complete_path);
+    }
     full_sync_set_loading(NULL);
     unlink(path);
     return result;
