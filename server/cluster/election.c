@@ -34,8 +34,8 @@
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
  *
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
- * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling with
- * a higher offset does. That sibling may be cut off from the voters, so while a majority is
+ * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling of
+ * a better rank does. That sibling may be cut off from the voters, so while a majority is
  * reachable, the wait is limited to the duration of one election for each better sibling. Meanwhile,
  * the replica keeps a restarted primary from serving clients. A primary that runs Redis or Valkey
  * can't be held back, so there is no such wait if it has lost its data.
@@ -91,6 +91,13 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
+/* Whether one replica goes before another. Equal ones would split the votes. */
+static bool election_precedes(
+    const struct cluster_node *node, uint64_t offset, const struct node_id *id)
+{
+    return node->offset > offset || (node->offset == offset && strcmp(node->id.text, id->text) < 0);
+}
+
 /* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
  * Otherwise both would ask for votes at about the same time, and could split them. */
 static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset)
@@ -118,10 +125,7 @@ static bool election_is_surely_first(
         if (!election_is_sibling(cluster, node) ||
             (node_has(node, NODE_FAIL | NODE_PFAIL) && !may_be_back))
             continue;
-        bool better =
-            node->offset > offset ||
-            (node->offset == offset && memcmp(node->id.text, myself->id.text, NODE_ID_LEN) < 0);
-        if (better || node->offset_time < since)
+        if (election_precedes(node, offset, &myself->id) || node->offset_time < since)
             return false;
     }
     return true;
@@ -254,12 +258,12 @@ static bool election_awaits_sibling(const struct cluster *cluster)
     return false;
 }
 
-/* The siblings that are reachable and have more data than this node. */
+/* The siblings that are reachable and go before this node. */
 struct election_rivals {
     unsigned count;
-    unsigned next;      /* those that are behind the one that this node has last waited for */
-    int64_t asked_time; /* when one of them last asked for votes */
-    uint64_t asking;    /* the highest offset of those that are standing for election; 0: none is */
+    unsigned next;                     /* all but the one that this node has last waited for */
+    int64_t asked_time;                /* when one of them last asked for votes */
+    const struct cluster_node *asking; /* the best that is standing for election; NULL: none is */
 };
 
 /* Unless the primary has lost its data, a sibling pauses between two attempts. */
@@ -270,21 +274,23 @@ static struct election_rivals election_find_rivals(
     int64_t silence = ASKING + (replication->primary_lost_data ? 0 : election_get_timeout(cluster));
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (!election_is_sibling(cluster, node) || node->offset <= replication->offset ||
+        if (!election_is_sibling(cluster, node) ||
+            !election_precedes(node, replication->offset, &cluster->myself->id) ||
             !link_is_up(node) || node_has(node, NODE_FAIL | NODE_PFAIL))
             continue;
         rivals.count++;
         if (node->candidate_time > rivals.asked_time)
             rivals.asked_time = node->candidate_time;
-        rivals.next += node->offset < cluster->election.wait.offset;
+        rivals.next += !node_id_equal(&node->id, &cluster->election.wait.sibling);
         if (node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
-            node->offset > rivals.asking)
-            rivals.asking = node->offset;
+            (rivals.asking == NULL ||
+                election_precedes(node, rivals.asking->offset, &rivals.asking->id)))
+            rivals.asking = node;
     }
     return rivals;
 }
 
-/* When the best sibling stops asking, the others take their turns in the order of their offsets. */
+/* When the best sibling stops asking, the others take their turns in order. */
 static bool election_yields(struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election_wait *wait = &cluster->election.wait;
@@ -293,15 +299,16 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
         (replication->primary_lost_data &&
             link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER))
         return false;
-    if (rivals.asking == 0)
-        return cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
+    if (rivals.asking == NULL)
+        return wait->until != 0 &&
+               cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
     if (wait->since == 0 || wait->since < cluster->health.minority_time)
         wait->since = cluster->now;
     if (cluster->now - wait->since > rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
         return false;
     wait->until = cluster->now;
     wait->excused = rivals.asked_time > wait->since ? cluster->now - wait->since : 0;
-    wait->offset = rivals.asking;
+    wait->sibling = rivals.asking->id;
     return true;
 }
 
@@ -403,6 +410,10 @@ void election_check(struct cluster *cluster)
         election->wait = (struct election_wait){ 0 };
         return;
     }
+    if (replication.has_snapshot) {
+        election_log_reason(cluster, "This replica is loading a snapshot of its master.");
+        return;
+    }
     if (!replication.has_data) {
         election_log_reason(cluster,
             "This replica has never completed a synchronization with its master. If the "
@@ -417,7 +428,7 @@ void election_check(struct cluster *cluster)
         return;
     }
     if (election_yields(cluster, &replication)) {
-        election_log_reason(cluster, "Waiting for another replica that has more data.");
+        election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
         election->requested = false; /* votes that are in flight don't count any more */
         election_hold_primary(cluster, &replication);
         return;

@@ -6,13 +6,13 @@
 
 struct cluster;
 
-/* For siblings with more data that are asking for votes. All zeroes: this node hasn't waited. */
+/* For siblings of a better rank that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
     int64_t since, until;
     /* The ms that don't count toward the age of this node's data: the whole wait, if a sibling has
      * asked a majority in vain. Otherwise the sibling's data would expire before this node's. */
     int64_t excused;
-    uint64_t offset; /* of the best of them, at `until` */
+    struct node_id sibling; /* the best of them, at `until` */
 };
 
 /* This node's own election: the next one, the one under way, or the last one. */

@@ -278,8 +278,8 @@ static void disconnect_replica(struct node *replica, struct node *primary)
     node_expect(replica, "1", "CLIENT KILL TYPE master");
 }
 
-Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_it_takes_over,
-    LONG_TEST)
+/* Returns the replica while it is checking a snapshot of its primary, which is down. */
+static struct node *lose_primary_after_transfer(void)
 {
     struct cluster *cluster =
         cluster_start(1, 1, "%srdbcompression no\nrepl-backlog-size 16kb\n", long_timeout);
@@ -293,8 +293,23 @@ Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_i
         replica, "OK", "CONFIG SET key-load-delay 1000000 masteruser %s masterauth %s", "", "");
     wait_until(20000, node_log_has(replica, "Received 170"));
     node_kill(primary);
-    wait_until(
-        20000, strstr(node_text(replica, "CLUSTER FAILOVER FORCE"), "never completed") != NULL);
+    wait_until(20000, strstr(node_text(replica, "CLUSTER FAILOVER"), "LOADING") != NULL);
+    return replica;
+}
+
+Test(last_copy_replica, replica_that_stops_before_it_has_loaded_a_snapshot_keeps_it, LONG_TEST)
+{
+    struct node *replica = lose_primary_after_transfer();
+    node_kill(replica);
+    node_restart(replica);
+    cr_expect_eq(count_copies(replica), 1);
+}
+
+Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_it_takes_over,
+    LONG_TEST)
+{
+    struct node *replica = lose_primary_after_transfer();
+    cr_expect_not_null(strstr(node_text(replica, "CLUSTER FAILOVER TAKEOVER"), "LOADING"));
     node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
     wait_until(20000, strcmp(node_text(replica, "CLUSTER FAILOVER TAKEOVER"), "OK") == 0);
     wait_until(20000, node_has_role(replica, "master"));

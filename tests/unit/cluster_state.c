@@ -507,6 +507,25 @@ Test(
     }
 }
 
+/* Redis votes for one replica of a primary within two node timeouts. */
+Test(cluster_state, of_equal_replicas_only_one_asks_for_votes)
+{
+    struct sim *sim = sim_create_formed(10, 3, 1);
+    unsigned asking = 0;
+    for (unsigned node = 1; node < 3; node++)
+        sim_kill(sim, node);
+    sim_run(sim, 2 * SIM_TIMEOUT); /* the primary stops taking writes */
+    sim_kill(sim, 0);
+    sim_lose_data(sim, 0);
+    sim_start(sim, 0);
+    sim_run(sim, SIM_TIMEOUT);
+    cr_assert(sim_offset(sim, 3) == sim_offset(sim, 6) && sim_offset(sim, 6) == sim_offset(sim, 9));
+    for (unsigned node = 3; node < 10; node += 3)
+        asking += sim_cluster(sim, node)->election.requested;
+    cr_expect_eq(asking, 1);
+    sim_free(sim);
+}
+
 Test(cluster_state, waiting_for_a_better_replica_does_not_make_the_data_too_old, SHORTENED_TEST)
 {
     for (uint64_t seed = (uint64_t)test_amount(12, 3); seed > 0; seed--) {
