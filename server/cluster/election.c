@@ -55,6 +55,7 @@
 #include "server/cluster/vote.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 enum {
     /* ms */
@@ -271,7 +272,9 @@ static struct election_rivals election_find_rivals(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election_rivals rivals = { 0 };
-    int64_t silence = ASKING + (replication->primary_lost_data ? 0 : election_get_timeout(cluster));
+    int64_t since = cluster->now - ASKING, failed = cluster->myself->primary->fail_time;
+    if (!replication->primary_lost_data) /* requests before the failure were for another election */
+        since = MAX(since - election_get_timeout(cluster), failed);
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (!election_is_sibling(cluster, node) ||
@@ -282,7 +285,7 @@ static struct election_rivals election_find_rivals(
         if (node->candidate_time > rivals.asked_time)
             rivals.asked_time = node->candidate_time;
         rivals.next += !node_id_equal(&node->id, &cluster->election.wait.sibling);
-        if (node->candidate_time != 0 && cluster->now - node->candidate_time < silence &&
+        if (node->candidate_time != 0 && node->candidate_time > since &&
             (rivals.asking == NULL ||
                 election_precedes(node, rivals.asking->offset, &rivals.asking->id)))
             rivals.asking = node;
@@ -427,12 +430,8 @@ void election_check(struct cluster *cluster)
             "'cluster-replica-validity-factor' configuration option.");
         return;
     }
-    if (election_yields(cluster, &replication)) {
-        election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
-        election->requested = false; /* votes that are in flight don't count any more */
-        election_hold_primary(cluster, &replication);
-        return;
-    }
+    bool yields = election_yields(cluster, &replication);
+    election->requested &= !yields; /* votes that are in flight don't count any more */
     /* In a pause between two elections, a primary without its data would begin to serve clients,
      * and a sibling with less data would ask for votes. */
     if (cluster->now - election->start_time >
@@ -451,7 +450,9 @@ void election_check(struct cluster *cluster)
     }
     election_hold_primary(cluster, &replication);
     election_update_rank(cluster, replication.offset);
-    if (election_awaits_sibling(cluster))
+    if (yields)
+        election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
+    else if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&
              (cluster->now >= election->start_time ||
