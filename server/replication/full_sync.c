@@ -28,8 +28,8 @@
 
 enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 
-static char complete_path[80];     /* a second name, once all has arrived; set by full_sync_open */
-static char path[64];              /* set by full_sync_open */
+static char path[64];          /* set by full_sync_open */
+static char unloaded_path[64]; /* its second name from its arrival until it is loaded; the same */
 static atomic_bool has_newer_data; /* written by the thread of primary_link.c */
 
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
@@ -38,24 +38,6 @@ static struct {
     struct transport *transport; /* NULL: none */
     int64_t newline_ms;
 } loading;
-
-/* The primary may be gone, and then the snapshot has the last copy of its keys. */
-static void full_sync_keep_unloaded(void)
-{
-    char name[PERSISTENCE_NAME_MAX];
-    if (persistence_adopt_copy(complete_path, name))
-        log_write(LOG_WARNING,
-            "A snapshot from the primary had arrived, but was not loaded. It was kept as %s", name);
-}
-
-void full_sync_open(void)
-{
-    snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb",
-        (long long)config_number(config_port_id(false)));
-    unlink(path);
-    snprintf(complete_path, sizeof(complete_path), "%s.complete", path);
-    full_sync_keep_unloaded();
-}
 
 /* ---- Receiving ---- */
 
@@ -257,6 +239,17 @@ static struct {
     int64_t saved_ms; /* monotonic */
 } last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
 
+static void full_sync_note_copy(const char *name, uint64_t keys, const char *id, int64_t offset)
+{
+    pthread_mutex_lock(&last_copy.mutex);
+    text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+    last_copy.keys = keys;
+    text_print(last_copy.history.id, sizeof last_copy.history.id, "%s", id);
+    last_copy.offset = offset;
+    last_copy.saved_ms = clock_monotonic_ms();
+    pthread_mutex_unlock(&last_copy.mutex);
+}
+
 static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, struct error *error)
 {
     char name[PERSISTENCE_NAME_MAX];
@@ -268,16 +261,59 @@ static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, st
         "The primary has %llu keys, but may lack data that this replica has. The %llu keys and the "
         "functions of this replica were saved as %s before the full resynchronization",
         (unsigned long long)keys, (unsigned long long)own, name);
-    if (own > 0) {
-        pthread_mutex_lock(&last_copy.mutex);
-        text_print(last_copy.file, sizeof last_copy.file, "%s", name);
-        last_copy.keys = own;
-        last_copy.history = history;
-        last_copy.offset = journal_offset(journal);
-        last_copy.saved_ms = clock_monotonic_ms();
-        pthread_mutex_unlock(&last_copy.mutex);
-    }
+    if (own > 0)
+        full_sync_note_copy(name, own, history.id, journal_offset(journal));
     return true;
+}
+
+/* A snapshot that was received but not loaded may have the last copy of the primary's keys. */
+static void full_sync_report_unloaded(void)
+{
+    struct origin origin;
+    struct error ignored;
+    uint64_t keys = 0;
+    if (access(unloaded_path, F_OK) != 0)
+        return;
+    origin_read(unloaded_path, &origin);
+    data_set_check_rdb(unloaded_path, false, &keys, &ignored);
+    full_sync_note_copy(unloaded_path, keys, origin.id, origin.offset);
+    log_write(LOG_WARNING,
+        "A snapshot from the primary had arrived, but was not loaded. It was kept as %s",
+        unloaded_path);
+}
+
+/* Makes room for the next snapshot, which begins at `position`. The kept one is deleted only if the
+ * primary still has all its writes. */
+static void full_sync_retire_unloaded(const struct stream_position *position)
+{
+    char name[PERSISTENCE_NAME_MAX];
+    struct origin origin;
+    if (access(unloaded_path, F_OK) != 0)
+        return;
+    origin_read(unloaded_path, &origin);
+    bool is_needed = strcmp(origin.id, position->id) != 0 || origin.offset > position->offset;
+    if (is_needed && !persistence_adopt_copy(unloaded_path, name))
+        return;
+    if (is_needed)
+        log_write(LOG_WARNING, "The primary may lack data of %s. That file was renamed to %s",
+            unloaded_path, name);
+    else
+        unlink(unloaded_path);
+    pthread_mutex_lock(&last_copy.mutex);
+    if (strcmp(last_copy.file, unloaded_path) == 0 && is_needed)
+        text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+    else if (strcmp(last_copy.file, unloaded_path) == 0)
+        last_copy.keys = 0;
+    pthread_mutex_unlock(&last_copy.mutex);
+}
+
+void full_sync_open(void)
+{
+    long long port = config_number(config_port_id(false));
+    snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb", port);
+    snprintf(unloaded_path, sizeof(unloaded_path), "unloaded-snapshot-%lld.rdb", port);
+    unlink(path);
+    full_sync_report_unloaded();
 }
 
 void full_sync_add_info(struct buffer *out)
@@ -348,14 +384,16 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
     int *database, struct error *error)
 {
+    full_sync_retire_unloaded(position);
     enum full_sync_result result = full_sync_receive_file(socket, error);
     full_sync_set_loading(&socket->transport);
     if (result == FULL_SYNC_DONE) {
-        bool is_linked = link(path, complete_path) == 0;
+        bool is_linked = link(path, unloaded_path) == 0;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         if (is_linked && result != FULL_SYNC_DONE && role_generation() != generation)
-            full_sync_keep_unloaded();
-        unlink(complete_path);
+            full_sync_report_unloaded();
+        else if (is_linked)
+            unlink(unloaded_path);
     }
     full_sync_set_loading(NULL);
     unlink(path);

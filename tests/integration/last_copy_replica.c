@@ -4,6 +4,7 @@
 
 #include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
+#include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include <unistd.h>
 
@@ -286,6 +287,8 @@ static struct node *lose_primary_after_transfer(void)
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "SET {06S} small"); /* the first key of a snapshot */
     disconnect_replica(replica, primary);
+    node_expect(primary, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('one', function() return 1 end)");
     node_expect(primary, "*", "SETRANGE {06S} 17000000 x");
     for (int i = 0; i < 10; i++) /* more than the backlog holds */
         cluster_fill(cluster, "k", KEYS);
@@ -302,7 +305,10 @@ Test(last_copy_replica, replica_that_stops_before_it_has_loaded_a_snapshot_keeps
     struct node *replica = lose_primary_after_transfer();
     node_kill(replica);
     node_restart(replica);
-    cr_expect_eq(count_copies(replica), 1);
+    const char *file = scratch_printf("%s", node_info(replica, "last_copy_file"));
+    cr_expect(file_exists(node_path(replica, file)));
+    cr_expect_eq(node_info_number(replica, "last_copy_keys"), KEYS + 1);
+    cr_expect_eq(count_copies(replica), 0, "it could displace another copy");
 }
 
 Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_it_takes_over,
