@@ -461,8 +461,11 @@ static int64_t lost_keys_count_left(
         seen == &node->last_seen || seen->is_replica ||
         (seen->replid[0] != '\0' && strcmp(seen->replid, node->last_seen.replid) == 0 &&
             strcmp(node->run_id, node->last_seen.run_id) != 0);
+    /* An empty RDB file gives a node a second ID, but no backlog of that history. */
+    bool has_no_history = node->figures.second_offset <= 0 ||
+                          node->figures.backlog_start == node->figures.second_offset;
     bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
-                       recovery_started_empty(node) && node->figures.second_offset <= 0;
+                       recovery_started_empty(node) && has_no_history;
     return is_refilled ? 0 : node->figures.keys;
 }
 

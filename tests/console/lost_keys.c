@@ -123,4 +123,6 @@ Test(lost_keys, a_former_primary_that_has_never_connected_can_have_the_last_copy
         cr_expect(
             slotctl_finds(scratch_printf("-p %d", node_port(primary)), "last-copy", "problem", ""),
             "%s", slotctl_output);
+    synchronize();
+    expect_loss("has lost 900 of 900 keys");
 }
