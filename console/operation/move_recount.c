@@ -143,6 +143,19 @@ static int move_recount_find_drained(const struct move_recount *recount)
     return interrupted_find_drained(recount->model, &recount->record.ids[MOVE_SOURCE]);
 }
 
+/* The slots of the record that are open, or that the source's shard owns, perhaps again. */
+static int32_t move_recount_count_unmoved(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]);
+    int primary = source != MODEL_NOBODY ? plan_primary_of(model, source) : MODEL_NOBODY;
+    int32_t count = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        count += recount->record.keys[s] > 0 &&
+                 (open_slots_has(model, s) || model->slots[s].owner == primary);
+    return count;
+}
+
 /* The record of a later move has only the keys that are left at the source. So this one is kept
  * until its slots are closed, and until a source that is being drained has given up its last slot. */
 static void move_recount_end_complete(struct move_recount *recount)
@@ -165,15 +178,12 @@ static void move_recount_end_complete(struct move_recount *recount)
         return;
     }
     const struct model *model = recount->model;
-    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]);
-    int primary = source != MODEL_NOBODY ? plan_primary_of(model, source) : MODEL_NOBODY;
     bool any_open = false;
-    status = (struct move_status){ .is_compared = true };
+    status =
+        (struct move_status){ .is_compared = true, .unmoved = move_recount_count_unmoved(recount) };
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         bool is_open = recount->record.keys[s] > 0 && open_slots_has(model, s);
         any_open |= is_open;
-        status.unmoved +=
-            is_open || (recount->record.keys[s] > 0 && model->slots[s].owner == primary);
         if (slot_set_has(&recount->shortfall.slots, s)) {
             recount->record.keys[s] =
                 (uint32_t)(recount->slot_keys[s] + (is_open ? model->open_keys[s] : 0));
@@ -339,7 +349,7 @@ static void move_recount_ask_stats(struct move_recount *recount);
 
 /* There are no earlier counters of a third node, so everything since its start counts. But the
  * successor of the source has received each MIGRATE as a DEL, and so has the source if it has become
- * a replica. After a comparison, its DELs can only concern the slots that it still had. */
+ * a replica. After a comparison, its DELs can only concern the slots that it still had, or has again. */
 static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;
@@ -352,7 +362,8 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
     const struct move_status *status = &recount->record.status;
     if (recount->asked == MOVE_SOURCE && status->is_compared)
         now.emptied =
-            MIN(now.emptied, recount->record.before[MOVE_SOURCE].emptied + status->unmoved);
+            MIN(now.emptied, recount->record.before[MOVE_SOURCE].emptied +
+                                 MAX(status->unmoved, move_recount_count_unmoved(recount)));
     if (recount->asked < MOVE_ENDS) {
         move_record_add_stats(&recount->record, recount->asked, &now, &recount->shortfall);
     } else {
@@ -473,13 +484,15 @@ static bool move_recount_is_of_source(const struct move_recount *recount)
     return drained != MODEL_NOBODY && drained == model_find_id(recount->model, &recount->source.id);
 }
 
-/* Whether the keys had all arrived, and the target hasn't been restarted or replaced since. */
+/* Whether the keys had all arrived and haven't returned, and the target hasn't been restarted or
+ * replaced since. */
 static bool move_recount_is_up_to_date(const struct move_recount *recount)
 {
     const struct model_node *target = move_recount_find_same_target(recount);
     const struct move_status *status = &recount->record.status;
     return status->is_compared && status->unmoved == 0 && status->refused_at == 0 &&
-           target != NULL && !target->replica && !model_node_is_lost(target);
+           move_recount_count_unmoved(recount) == 0 && target != NULL && !target->replica &&
+           !model_node_is_lost(target);
 }
 
 static bool move_recount_read_next(struct move_recount *recount)

@@ -217,6 +217,18 @@ Test(move_counts, a_move_that_has_lost_keys_does_not_empty_its_source, LONG_TEST
     cr_expect(node_has_role(source, "master"));
 }
 
+Test(move_counts, keys_deleted_after_their_slots_have_returned_are_no_loss, LONG_TEST)
+{
+    suspend_move(start_small_source("redis-server"));
+    kill(pid, SIGINT);
+    finish_move();
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0", port, node_port(source)), 0, "%s",
+        slotctl_output);
+    node_expect(source, "1", "DEL {06S}1");
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0-99", port, port), 0, "%s", slotctl_output);
+}
+
 Test(move_counts, a_loss_in_the_last_slot_does_not_empty_the_source, LONG_TEST)
 {
     struct cluster *cluster = start_small_source("redis-server");
