@@ -161,12 +161,8 @@ bool plan_remove(
         return false;
     int removed = plan_add_node(plan, model, node);
     int unsaved = plan_remove_find_unsaved(model, node);
-    if (unsaved != MODEL_NOBODY && !accepts_loss) {
+    if (unsaved != MODEL_NOBODY)
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
-        plan_note(plan,
-            "the files of %s are emptied, so its primary saves first; --accept-loss skips that",
-            finding_node_name(model, node).text);
-    }
     if (!model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);

@@ -103,6 +103,21 @@ static void step_command_fail_unkillable(struct operation *operation, int node)
             .text);
 }
 
+/* BGSAVE may have been renamed or denied. */
+static void step_command_on_refused_save(struct operation *operation, int node, const char *error)
+{
+    struct error text;
+    if (!step_current(operation)->accepts_loss) {
+        error_set(&text,
+            "%.200s. Save its keys yourself, and repeat the command with --accept-loss", error);
+        step_command_fail(operation, node, text.text);
+        return;
+    }
+    step_log(operation, "warning: %s has refused BGSAVE, so its keys may not be on any disk: %s",
+        step_node_name(operation, node), error);
+    step_done(operation);
+}
+
 static void step_command_on_answer(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -114,6 +129,8 @@ static void step_command_on_answer(
         step_command_look_at_save(operation);
     } else if (error == NULL || reply_error_is(reply, step_commands[kind].needless)) {
         step_done(operation);
+    } else if (kind == PLAN_SAVE && operation->plan.kind == PLAN_REMOVE && reply_is_error(reply)) {
+        step_command_on_refused_save(operation, node, error);
     } else if (reply_error_is(reply, "UNKILLABLE")) {
         step_command_fail_unkillable(operation, node);
     } else {
