@@ -408,8 +408,8 @@ static unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const 
     return i;
 }
 
-/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen on
- * a replica. */
+/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen
+ * on a replica. */
 static struct lost_keys_sets lost_keys_find_sets(
     const struct model *model, const struct model_node *primary)
 {

@@ -41,8 +41,8 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
  * average_ttl and unsaved_changes are estimates for that primary. */
 struct model_last_seen lost_keys_summarize(const struct model *model, int index);
 /* Compares what a primary has with last_seen of the node that had its slots, and of any last copy.
- * These may be of any age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
- * again. */
+ * These may be of any age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which
+ * aren't reported again. */
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */

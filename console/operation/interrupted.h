@@ -47,7 +47,8 @@ bool interrupted_check_targets(
 /* The current primary of the node's shard, if a running or interrupted operation is to take all its
  * slots; otherwise MODEL_NOBODY. */
 int interrupted_find_drained(const struct model *model, const struct node_id *node);
-/* From now on, interrupted moves, restores and imports continue with the node that replaces another. */
+/* From now on, interrupted moves, restores and imports continue with the node that replaces
+ * another. */
 void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 
 #endif

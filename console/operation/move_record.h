@@ -76,16 +76,16 @@ struct move_record_file;
 
 /* Writes the record to a new file, and locks that. NULL: it can't be written. */
 struct move_record_file *move_record_create(struct move_record *record);
-/* These update the file: one slot, everything but the slots, or the status. They don't sync it, and ignore
- * errors. `file` may be NULL. */
+/* These update the file: one slot, everything but the slots, or the status. They don't sync it, and
+ * ignore errors. `file` may be NULL. */
 void move_record_save_slot(
     struct move_record_file *file, const struct move_record *record, unsigned slot);
 void move_record_save_header(struct move_record_file *file, const struct move_record *record);
 void move_record_save_status(
     struct move_record_file *file, struct move_record *record, struct move_status status);
-/* Reads the record of a move that had a node of the model. Returns NULL after the last. `cursor` must
- * be empty at first. Moves that are still running are skipped unless `running` is set. Deletes files
- * that are a month old, and sets damaged ones aside (state_file.h). */
+/* Reads the record of a move that had a node of the model. Returns NULL after the last. `cursor`
+ * must be empty at first. Moves that are still running are skipped unless `running` is set. Deletes
+ * files that are a month old, and sets damaged ones aside (state_file.h). */
 enum { MOVE_RECORD_NAME_SIZE = sizeof "XXXXXX" };
 struct move_record_file *move_record_open_next(const struct model *model, bool running,
     char cursor[MOVE_RECORD_NAME_SIZE], struct move_record *record);

@@ -109,7 +109,8 @@ static bool move_record_read(const struct move_record_file *file, struct move_re
            move_record_is_valid(record);
 }
 
-/* The file may just have been created, so it is read again under the lock of the state directory. */
+/* The file may just have been created, so it is read again under the lock of the state
+ * directory. */
 static void move_record_set_aside(const struct move_record_file *file, struct move_record *record)
 {
     int lock = state_file_lock();

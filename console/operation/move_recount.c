@@ -4,7 +4,10 @@
  *   1. Poll the nodes, and count the keys of its slots at their current owners.
  *   2. Read the statistics of source and target, and of any other owner of slots that lack keys.
  *   3. Count all slots on the primaries involved, because a failover can leave keys behind.
- *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1. */
+ *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1.
+ *
+ * The record of a drain is kept until its source is empty, with the counts of its last comparison.
+ * It is compared again before the last slot leaves, and whenever its target has changed. */
 #include "console/operation/move_recount.h"
 #include "common/memory.h"
 #include "console/client/client.h"
@@ -157,7 +160,8 @@ static int32_t move_recount_count_unmoved(const struct move_recount *recount)
 }
 
 /* The record of a later move has only the keys that are left at the source. So this one is kept
- * until its slots are closed, and until a source that is being drained has given up its last slot. */
+ * until its slots are closed, and until a source that is being drained has given up its last
+ * slot. */
 static void move_recount_end_complete(struct move_recount *recount)
 {
     int64_t evicted = move_recount_count_evictions(recount);
@@ -348,8 +352,9 @@ static void move_recount_count_all(struct move_recount *recount)
 static void move_recount_ask_stats(struct move_recount *recount);
 
 /* There are no earlier counters of a third node, so everything since its start counts. But the
- * successor of the source has received each MIGRATE as a DEL, and so has the source if it has become
- * a replica. After a comparison, its DELs can only concern the slots that it still had, or has again. */
+ * successor of the source has received each MIGRATE as a DEL, and so has the source if it has
+ * become a replica. After a comparison, its DELs can only concern the slots that it still had, or
+ * has again. */
 static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;

@@ -23,7 +23,8 @@ struct move_recount_source {
     bool may_evict; /* the user has accepted evictions, which also affect the earlier moves */
     const struct move_record *unsaved; /* of that move, if it has no file; otherwise NULL */
     /* Called once, from the loop; it may stop the recount. `loss` describes the first loss, or is
-     * NULL. is_complete: all keys were counted, except where a user has dismissed an earlier failure. */
+     * NULL. is_complete: all keys were counted, except where a user has dismissed an earlier
+     * failure. */
     void (*done)(void *context, const char *loss, bool is_complete);
     void *context;
 };

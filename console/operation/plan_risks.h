@@ -16,7 +16,8 @@ bool plan_risks_check_leftovers(
 
 /* Adds a note for each node that may be unable to read or save the keys that it receives. */
 void plan_risks_note_formats(struct plan *plan, const struct model *model);
-/* Warns if keys go from a node that saves them to one that doesn't, or that only takes snapshots. Both are indexes in the model. */
+/* Warns if keys go from a node that saves them to one that doesn't, or that only takes snapshots.
+ * Both are indexes in the model. */
 void plan_risks_note_unsaved(struct plan *plan, const struct model *model, int to, int from);
 
 #endif

@@ -18,9 +18,9 @@ bool state_file_write(const char *name, const json_t *value, struct error *error
 int state_file_lock(void);
 void state_file_unlock(int lock); /* -1 is fine */
 
-/* Reads NAME.json under the lock, in order to change it. `type` is JSON_ARRAY or JSON_OBJECT. If the
- * file is missing or damaged, the value is empty, and a damaged file is set aside. If the file can't
- * be read, the value is empty and *lock is -1. The caller owns both. */
+/* Reads NAME.json under the lock, in order to change it. `type` is JSON_ARRAY or JSON_OBJECT. If
+ * the file is missing or damaged, the value is empty, and a damaged file is set aside. If the file
+ * can't be read, the value is empty and *lock is -1. The caller owns both. */
 json_t *state_file_open(const char *name, json_type type, int *lock);
 
 /* Moves a damaged file to the top of the folder, with the suffix ".damaged". Needs the lock. */

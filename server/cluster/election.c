@@ -36,9 +36,9 @@
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling of
  * a better rank does. That sibling may be cut off from the voters, so while a majority is
- * reachable, the wait is limited to the duration of one election for each better sibling. Meanwhile,
- * the replica keeps a restarted primary from serving clients. A primary that runs Redis or Valkey
- * can't be held back, so there is no such wait if it has lost its data.
+ * reachable, the wait is limited to the duration of one election for each better sibling.
+ * Meanwhile, the replica keeps a restarted primary from serving clients. A primary that runs Redis
+ * or Valkey can't be held back, so there is no such wait if it has lost its data.
  *
  * A replica first applies all writes of its primary that it has received.
  *

@@ -30,7 +30,8 @@ bool persistence_load_rdb(const char *path, struct error *error);
 /* Writes the data set to a new RDB file beside the usual one, and its name to `name`. Blocks; must
  * not be called within a turn. Of these copies, the oldest and the three newest are kept. */
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error);
-/* Renames an RDB file to the name of such a copy. False: there is no such file, or that has failed. */
+/* Renames an RDB file to the name of such a copy. False: there is no such file, or that has
+ * failed. */
 bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX]);
 /* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is already being
  * replaced. A full sync waits until the reload has ended before it replaces the data. Any

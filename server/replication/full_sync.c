@@ -1,8 +1,8 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
  * to a file first: the old data is deleted only when the whole snapshot is here, and
- * has been checked (data_set_check_rdb). A version that this server does not know is detected from the
- * first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved first:
- * this may be the last one. */
+ * has been checked (data_set_check_rdb). A version that this server does not know is detected from
+ * the first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved
+ * first: this may be the last one. */
 #include "server/replication/full_sync.h"
 
 #include "common/number.h"

@@ -13,8 +13,8 @@
  *   The primary has sent an unknown command.         When there is a new target.
  *   Any other failure.                               After a second.
  *
- * In a cluster, any pause ends when the primary reconnects to the bus, because it may have restarted
- * without its data; and after CLUSTER REPLICATE. */
+ * In a cluster, any pause ends when the primary reconnects to the bus, because it may have
+ * restarted without its data; and after CLUSTER REPLICATE. */
 #include "server/replication/primary_link.h"
 
 #include "server/config/config.h"

@@ -37,7 +37,8 @@ bool replication_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool replication_lead(void);
 /* For the cluster: the primary is reachable, may have restarted, and has this offset. A connection
- * to it that is waiting for a TCP retransmission is replaced, and a pause between two attempts ends. */
+ * to it that is waiting for a TCP retransmission is replaced, and a pause between two attempts
+ * ends. */
 void replication_check_connection(uint64_t primary_offset);
 
 /* The state of the connection to the primary. */

@@ -1,5 +1,6 @@
 /* While a replica has the last copy, its primary collects new keys. Separate runs of slotctl report
- * the loss of either set. The servers are Redis, because a slotd replica would take over at once. */
+ * the loss of either set. The servers are Redis, because a slotd replica would take over at
+ * once. */
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"

@@ -411,8 +411,8 @@ Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once,
     }
 }
 
-/* Node 0 returns without its data while the other primaries are down. Of its replicas, 3 has the most
- * data, and 9 the least. */
+/* Node 0 returns without its data while the other primaries are down. Of its replicas, 3 has the
+ * most data, and 9 the least. */
 static struct sim *begin_election_without_voters(uint64_t seed)
 {
     struct sim *sim = sim_create_formed(10, 3, seed);
