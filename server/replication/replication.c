@@ -67,6 +67,13 @@ struct replication_status replication_status(void)
     return status;
 }
 
+/* A node acts as a primary until its change to a replica has been applied, also at its start. */
+static bool replication_awaits_role_without_data(void)
+{
+    struct node_id source = data_set_provisional();
+    return role_follow_is_pending() && (node_id_is_set(&source) || data_set_count_keys() == 0);
+}
+
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
@@ -86,7 +93,8 @@ struct cluster_replication replication_for_cluster(void)
         .disk_failed_ms = aof_fails && unwritten > unsaved ? unwritten : unsaved,
         .disk_stalled_ms = aof_fails ? 0 : unwritten,
         .behind = primary_link_is_behind(),
-        .has_data = status.has_data,
+        .has_data =
+            status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
         .has_snapshot = full_sync_has_newer_data(),
         .primary_lost_data = status.primary_lost_data,
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
