@@ -23,9 +23,9 @@ const char restore_source_aof_advice[] =
     "To convert an append-only file, copy the whole appendonlydir (or the single appendonly.aof) "
     "into an empty directory DIR. Start slotd with --dir DIR --port PORT --appendonly yes "
     "--cluster-enabled no; add --appenddirname, --appendfilename and --databases if the defaults "
-    "don't fit, and --rdb-format valkey to restore into Valkey 9. Check DBSIZE there, run SAVE, "
-    "and restore DIR/dump.rdb. Use the original server "
-    "only if slotd can't load the file: Redis 8.4 and Valkey 9 can bring back deleted slots";
+    "don't apply, and --rdb-format valkey to restore into Valkey 9. Check DBSIZE there, run SAVE, "
+    "and restore DIR/dump.rdb. Use the original server only if slotd can't load the file, because "
+    "Redis 8.4 and Valkey 9 can bring back deleted keys";
 
 static struct restore_file *restore_source_add(
     struct restore_source *source, const char *folder, const char *name)

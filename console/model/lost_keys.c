@@ -393,7 +393,7 @@ static const struct model_last_seen *lost_keys_find_in_role(
     return found;
 }
 
-/* The last sightings of the data sets in a primary's slots. Several have different histories. */
+/* The last sightings of the data sets in a primary's slots. Their histories differ. */
 struct lost_keys_sets {
     const struct model_last_seen *seen[1 + MODEL_REPLICAS_MAX];
     unsigned count;
@@ -663,8 +663,8 @@ static struct lost_keys_fate lost_keys_decide(
     }
     if (refill.result != LOST_KEYS_LOST)
         return all;
-    if (all.result ==
-        LOST_KEYS_LOST) { /* the other sets may overlap each other, but not this one */
+    /* The other data sets may overlap each other, but not the refill, so its counts are added. */
+    if (all.result == LOST_KEYS_LOST) {
         refill.keys += all.keys;
         refill.lost += all.lost;
     }

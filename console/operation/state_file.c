@@ -55,7 +55,7 @@ static bool state_file_json_path(const char *name, char path[PATH_MAX], struct e
     return state_file_path(file, path, PATH_MAX, error);
 }
 
-/* After a failure, errno is EBADMSG if the file is no JSON. */
+/* After a failure, errno is EBADMSG if the file is not valid JSON. */
 static json_t *state_file_load(const char *path, struct error *error)
 {
     json_error_t wrong;

@@ -1,8 +1,8 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
- * to a file first: the old data is deleted only when the whole snapshot is here, and
- * has been checked (data_set_check_rdb). A version that this server does not know is detected from
- * the first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved
- * first: this may be the last one. */
+ * to a file first: the old data is deleted only when the whole snapshot has been received and
+ * checked (data_set_check_rdb). A version that this server does not know is detected from the first
+ * bytes. If the primary may lack data that this node has (lost_data.h), that data is saved first,
+ * because it may be the last copy. */
 #include "server/replication/full_sync.h"
 
 #include "common/number.h"
@@ -28,8 +28,11 @@
 
 enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 
-static char path[64];          /* set by full_sync_open */
-static char unloaded_path[64]; /* its second name from its arrival until it is loaded; the same */
+/* Both are set by full_sync_open. A snapshot is written to `path`. Once it is complete, it is also
+ * known as `unloaded_path` until it has been loaded. */
+static char path[64];
+static char unloaded_path[64];
+
 static atomic_bool has_newer_data; /* written by the thread of primary_link.c */
 
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
@@ -278,7 +281,7 @@ static void full_sync_report_unloaded(void)
     data_set_check_rdb(unloaded_path, false, &keys, &ignored);
     full_sync_note_copy(unloaded_path, keys, origin.id, origin.offset);
     log_write(LOG_WARNING,
-        "A snapshot from the primary had arrived, but was not loaded. It was kept as %s",
+        "A snapshot was received from the primary but not loaded. It has been kept as %s",
         unloaded_path);
 }
 
@@ -295,7 +298,8 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
     if (is_needed && !persistence_adopt_copy(unloaded_path, name))
         return;
     if (is_needed)
-        log_write(LOG_WARNING, "The primary may lack data of %s. That file was renamed to %s",
+        log_write(LOG_WARNING,
+            "The primary may lack some of the data in %s, so that file was renamed to %s",
             unloaded_path, name);
     else
         unlink(unloaded_path);
@@ -350,9 +354,9 @@ static enum full_sync_result full_sync_prepare(
                                                                          : FULL_SYNC_DONE;
 }
 
-/* A snapshot with all the writes of this node may be the last copy of the others. So once it is
- * here, a promotion waits until it is loaded. Otherwise, a promotion keeps this node's data for as
- * long as possible. */
+/* A snapshot that includes all of this node's writes may be the last copy of any later writes, so
+ * once it has been received, a promotion waits until it is loaded. With any other snapshot, a
+ * promotion keeps this node's data for as long as possible. */
 static enum full_sync_result full_sync_replace_data(struct journal *journal,
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
     int *database, struct error *error)
