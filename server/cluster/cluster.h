@@ -73,7 +73,9 @@ struct cluster_replication {
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its
      * primary. */
     bool has_data;
-    bool has_snapshot; /* one has arrived, and is being checked or loaded */
+    /* A replica that is checking or loading a snapshot: a node with a lower offset than this lacks
+     * some of its data. 0: there is no such snapshot. */
+    uint64_t snapshot_offset;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
     bool is_stopping;         /* a shutdown is under way */

@@ -120,7 +120,7 @@ bool cluster_failover(
         return error_set(error, "ERR You should send CLUSTER FAILOVER to a replica");
     if (primary == NULL)
         return error_set(error, "ERR I'm a replica but my master is unknown to me");
-    if (cluster->host.replication(cluster->host.context).has_snapshot)
+    if (cluster->host.replication(cluster->host.context).snapshot_offset > 0)
         return error_set(error, "LOADING This replica is loading a snapshot of its master");
     if (how == CLUSTER_FAILOVER_PLAIN && (node_is_failed(primary) || !link_is_up(primary)))
         return error_set(error, "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");

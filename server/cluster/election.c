@@ -40,7 +40,8 @@
  * Meanwhile, the replica keeps a restarted primary from serving clients. A primary that runs Redis
  * or Valkey can't be held back, so there is no such wait if it has lost its data.
  *
- * A replica first applies all writes of its primary that it has received.
+ * A replica first applies all writes of its primary that it has received. If that is a snapshot, it
+ * announces the snapshot's offset while it loads, so that nodes with less data wait for it.
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
@@ -315,16 +316,36 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     return true;
 }
 
-/* Keeps a primary that has lost its data from serving clients until the election begins. */
-static void election_hold_primary(
-    struct cluster *cluster, const struct cluster_replication *replication)
+/* Tells the shard that this replica is about to ask for votes. A restarted primary then doesn't
+ * serve clients, and siblings with less data wait. Only slotd understands the message. */
+static void election_announce(struct cluster *cluster)
 {
-    struct cluster_node *primary = cluster->myself->primary;
-    if (!replication->primary_lost_data || link_get_peer(primary) == LINK_PEER_OTHER ||
-        cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+    const struct cluster_node *primary = cluster->myself->primary;
+    if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
         return;
     cluster->election.last_request = cluster->now;
-    outgoing_header_only(cluster, primary, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if ((node == primary || node->primary == primary) && link_get_peer(node) != LINK_PEER_OTHER)
+            outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION);
+    }
+}
+
+/* A replica that is loading a snapshot can't ask its primary whether it has lost its data. But a
+ * primary's offset falls below that of its snapshot only in a restart. */
+static void election_await_snapshot(struct cluster *cluster, uint64_t offset)
+{
+    struct cluster_node *primary = cluster->myself->primary;
+    bool is_behind = primary->offset < offset;
+    int64_t age = cluster->now - primary->offset_time;
+    if (is_behind && age >= REQUEST_AGAIN && primary->ping_sent == 0 && link_is_up(primary))
+        outgoing_ping(cluster, primary->link, MESSAGE_PING);
+    if (cluster->config.replica_no_failover ||
+        !(node_is_failed(primary) || (is_behind && age < ASKING)))
+        return;
+    election_log_reason(cluster, "This replica is loading a snapshot of its master.");
+    cluster->election.snapshot_offset = offset;
+    election_announce(cluster);
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -408,13 +429,14 @@ void election_check(struct cluster *cluster)
     struct cluster_replication replication = { 0 };
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
+    election->snapshot_offset = 0;
+    if (replication.snapshot_offset > 0) {
+        election_await_snapshot(cluster, replication.snapshot_offset);
+        return;
+    }
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
         election_log_reason(cluster, NULL);
         election->wait = (struct election_wait){ 0 };
-        return;
-    }
-    if (replication.has_snapshot) {
-        election_log_reason(cluster, "This replica is loading a snapshot of its master.");
         return;
     }
     if (!replication.has_data) {
@@ -448,7 +470,8 @@ void election_check(struct cluster *cluster)
             election_log_reason(cluster, "Failover attempt expired.");
         return;
     }
-    election_hold_primary(cluster, &replication);
+    if (replication.primary_lost_data)
+        election_announce(cluster);
     election_update_rank(cluster, replication.offset);
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");

@@ -27,6 +27,7 @@ struct election {
     uint64_t epoch;       /* in which it began: the config epoch of the winner */
     uint64_t asked_epoch; /* of the last request */
     struct election_wait wait;
+    uint64_t snapshot_offset;  /* announced while it waits for its snapshot to load; otherwise 0 */
     const char *logged_reason; /* why there is no election, as it was last logged; or NULL */
 };
 

@@ -22,6 +22,8 @@ static uint64_t outgoing_get_offset(const struct cluster *cluster)
     if (node_is_replica(cluster->myself) && cluster->role.data == PRIMARY_DATA_OTHER)
         return 0; /* the host hasn't been told of the new primary yet */
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
+    if (cluster->election.snapshot_offset > replication.offset)
+        return cluster->election.snapshot_offset;
     bool is_first = node_is_replica(cluster->myself) && replication.has_data;
     return replication.offset == 0 && is_first ? 1 : replication.offset;
 }

@@ -253,11 +253,14 @@ static void receive_auth_request(struct cluster *cluster, struct incoming *in)
 {
     uint8_t flags = in->message->message_flags;
     bool is_own_replica = in->sender->primary == cluster->myself;
-    if (is_own_replica && (flags & (MESSAGE_FORCE_VOTE | MESSAGE_NO_ELECTION)) != 0)
+    bool wants_vote = (flags & MESSAGE_NO_ELECTION) == 0;
+    /* A connected replica is loading a snapshot of this process, not of an earlier one. */
+    if (is_own_replica && (wants_vote ? (flags & MESSAGE_FORCE_VOTE) != 0
+                                      : !cluster_has_replica(cluster, in->sender, false)))
         health_note_candidate(cluster);
-    if ((flags & MESSAGE_NO_ELECTION) != 0)
-        return;
     in->sender->candidate_time = cluster->now;
+    if (!wants_vote)
+        return;
     if (is_own_replica)
         lease_contested(cluster, in->message);
     vote_requested(cluster, in->sender, in->message);

@@ -33,7 +33,7 @@ enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 static char path[64];
 static char unloaded_path[64];
 
-static atomic_bool has_newer_data; /* written by the thread of primary_link.c */
+static _Atomic int64_t arrived_offset = -1; /* written by the thread of primary_link.c */
 
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -333,9 +333,9 @@ void full_sync_add_info(struct buffer *out)
     pthread_mutex_unlock(&last_copy.mutex);
 }
 
-bool full_sync_has_newer_data(void)
+int64_t full_sync_arrived_offset(void)
 {
-    return atomic_load(&has_newer_data);
+    return atomic_load(&arrived_offset);
 }
 
 static enum full_sync_result full_sync_prepare(
@@ -365,9 +365,9 @@ static enum full_sync_result full_sync_replace_data(struct journal *journal,
         guard.must_save ? full_sync_prepare(journal, guard, database, error) : FULL_SYNC_DONE;
     if (result != FULL_SYNC_DONE)
         return result;
-    atomic_store(&has_newer_data, true);
+    atomic_store(&arrived_offset, position->offset);
     if (!role_begin_load(generation)) {
-        atomic_store(&has_newer_data, false);
+        atomic_store(&arrived_offset, -1);
         return FULL_SYNC_STOPPED;
     }
     if (!guard.must_save)
@@ -379,7 +379,7 @@ static enum full_sync_result full_sync_replace_data(struct journal *journal,
         else
             result = FULL_SYNC_UNLOADED;
     }
-    atomic_store(&has_newer_data, false);
+    atomic_store(&arrived_offset, -1);
     role_end_load();
     return result;
 }

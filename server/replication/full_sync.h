@@ -35,8 +35,9 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
 /* Call ten times per second, from any thread but always the same one: a primary that waits while
  * its snapshot is loaded gets an empty line as a keepalive. */
 void full_sync_tick(void);
-/* Whether a snapshot has arrived, and is about to replace the data. Any thread. */
-bool full_sync_has_newer_data(void);
+/* The replication offset of a snapshot that has arrived, and is about to replace the data; -1 if
+ * there is none. Any thread. */
+int64_t full_sync_arrived_offset(void);
 /* Appends the INFO fields last_copy_*, if this process has saved a copy of its keys. Any
  * thread. */
 void full_sync_add_info(struct buffer *out);

@@ -74,6 +74,15 @@ static bool replication_awaits_role_without_data(void)
     return role_follow_is_pending() && (node_id_is_set(&source) || data_set_count_keys() == 0);
 }
 
+/* The end of a stream may consist of PINGs, and a node that lacks only these has all the data. */
+static uint64_t replication_find_snapshot_offset(void)
+{
+    int64_t offset = full_sync_arrived_offset();
+    if (offset < 0)
+        return 0;
+    return offset > LOST_DATA_CONTROL_BYTES ? (uint64_t)(offset - LOST_DATA_CONTROL_BYTES) : 1;
+}
+
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
@@ -95,7 +104,7 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
-        .has_snapshot = full_sync_has_newer_data(),
+        .snapshot_offset = replication_find_snapshot_offset(),
         .primary_lost_data = status.primary_lost_data,
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),

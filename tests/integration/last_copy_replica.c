@@ -322,6 +322,57 @@ Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_i
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
 }
 
+/* Kills the primary while the replica loads its snapshot, until key-load-delay is reset. */
+static void lose_primary_during_load(struct node *replica, struct node *primary)
+{
+    node_expect(
+        replica, "OK", "CONFIG SET key-load-delay 100000 masteruser %s masterauth %s", "", "");
+    wait_until(20000,
+        node_log_has(replica, "Loading DB in memory") && node_info_is(replica, "loading", "1"));
+    node_kill(primary);
+}
+
+Test(last_copy_replica, empty_primary_waits_for_a_replica_that_is_loading_its_snapshot, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "{06S}", KEYS);
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(primary, replica, "slave"));
+    node_expect(primary, "OK", "CLUSTER SAVECONFIG");
+    lose_primary_during_load(replica, primary);
+    node_restart(primary);
+    assert_for(4000, strstr(node_text(primary, "SET {06S}new 1"), "CLUSTERDOWN") != NULL);
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
+}
+
+Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_snapshot, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%srepl-backlog-size 16kb\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replicas[2];
+    for (int i = 0; i < 2; i++) {
+        replicas[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, replicas[i]);
+        node_expect(replicas[i], "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    }
+    cluster_wait_ok(cluster, 20000);
+    disconnect_replica(replicas[0], primary);
+    node_expect(primary, "OK", "SET {06S}0 old");
+    disconnect_replica(replicas[1], primary);
+    for (int i = 0; i < 10; i++) /* more than the backlog holds */
+        cluster_fill(cluster, "{06S}", KEYS);
+    lose_primary_during_load(replicas[0], primary);
+    wait_until(20000, node_log_has(replicas[1], "Waiting for another replica"));
+    assert_for(2000, node_has_role(replicas[1], "slave"));
+    node_expect(replicas[0], "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, node_has_role(replicas[0], "master"));
+    cr_expect_eq(node_integer(replicas[0], "DBSIZE"), KEYS);
+}
+
 Test(last_copy_replica, outdated_replica_does_not_replace_a_primary_that_is_loading_its_data,
     LONG_TEST)
 {
