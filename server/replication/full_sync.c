@@ -17,6 +17,7 @@
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
+#include "server/request/pause.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include <errno.h>
@@ -394,7 +395,8 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     if (result == FULL_SYNC_DONE) {
         bool is_linked = link(path, unloaded_path) == 0;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
-        if (is_linked && result != FULL_SYNC_DONE && role_generation() != generation)
+        bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
+        if (is_linked && result != FULL_SYNC_DONE && is_last_attempt)
             full_sync_report_unloaded();
         else if (is_linked)
             unlink(unloaded_path);

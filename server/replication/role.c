@@ -29,6 +29,7 @@ static struct journal *journal; /* set by role_open */
 static pthread_mutex_t change = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target wanted; /* guarded by change */
 static bool loading, postponed; /* guarded by change; postponed: `wanted` is not the role yet */
+static pthread_cond_t load_ended = PTHREAD_COND_INITIALIZER; /* with change */
 
 /* Guards the target and CONDITION_STALE; held for a few instructions. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -169,6 +170,8 @@ static bool role_request(const struct primary_target *next, bool may_wait)
         wanted = *next;
         postponed = true;
     }
+    while (may_wait && postponed && loading)
+        pthread_cond_wait(&load_ended, &change);
     bool done = !postponed || loading || role_apply_wanted(may_wait);
     pthread_mutex_unlock(&change);
     return done;
@@ -287,6 +290,7 @@ void role_end_load(void)
     if (postponed)
         role_apply_wanted(true);
     loading = false;
+    pthread_cond_broadcast(&load_ended);
     pthread_mutex_unlock(&change);
 }
 

@@ -28,12 +28,13 @@ void role_close(void);
 
 /* Become a replica of host:port, or a primary. data: what that primary has, as far as this node
  * knows. These stop all turns, so they must not be called within one. Any thread. While a full sync
- * is being loaded they only record the request, and role_end_load() carries it out. */
+ * is being loaded, they wait until role_end_load() has carried out the request. */
 void role_follow(const char *host, int port, bool failover, enum primary_data data);
 void role_follow_on_request(const char *host, int port); /* for REPLICAOF */
 void role_lead(void);
 /* The same for the cluster's thread, which must not wait for commands. False: commands that have
- * changed data are still running; call it again soon. Until then, no new script begins. */
+ * changed data are still running; call it again soon. Until then, no new script begins. During
+ * the load of a full sync, these only record the request. */
 bool role_try_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool role_try_lead(void);

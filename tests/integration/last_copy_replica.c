@@ -6,6 +6,7 @@
 #include "tests/support/choice.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <unistd.h>
 
 TestSuite(last_copy_replica, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
@@ -320,6 +321,40 @@ Test(last_copy_replica, replica_loads_the_snapshot_that_it_has_received_before_i
     wait_until(20000, strcmp(node_text(replica, "CLUSTER FAILOVER TAKEOVER"), "OK") == 0);
     wait_until(20000, node_has_role(replica, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+}
+
+Test(last_copy_replica, replica_that_stops_while_it_saves_a_copy_keeps_the_snapshot, LONG_TEST)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
+                *replica = node_start("save 3600 1\nrdb-key-save-delay 100000\n");
+    node_expect(primary, "OK", "SET theirs 1");
+    for (int i = 0; i < KEYS; i++)
+        node_expect(replica, "OK", "SET own%d 1", i);
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_log_has(replica, "Received "));
+    node_kill(primary);
+    kill(node_pid(replica), SIGTERM);
+    wait_until(20000, node_log_has(replica, "the server is shutting down"));
+    node_try(replica, "CONFIG SET rdb-key-save-delay 0");
+    node_wait_exit(replica, 20000);
+    node_restart(replica);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS);
+    cr_expect_eq(node_info_number(replica, "last_copy_keys"), 1);
+}
+
+Test(last_copy_replica, promotion_is_confirmed_only_when_the_snapshot_is_loaded, LONG_TEST)
+{
+    struct node *primary =
+                    node_start("%srepl-backlog-size 16kb\nrdbcompression no\n", long_timeout),
+                *replica = node_start_replica(primary, "");
+    node_expect(primary, "OK", "SET first 1");
+    disconnect_replica(replica, primary);
+    node_expect(primary, "OK", "SET large %s", scratch_printf("%1700000d", 0));
+    node_expect(
+        replica, "OK", "CONFIG SET key-load-delay 500000 masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_log_has(replica, "Received 1700"));
+    wait_until(20000, strcmp(node_text(replica, "REPLICAOF NO ONE"), "OK") == 0);
+    node_expect(replica, "OK", "SET after 1");
 }
 
 /* Kills the primary while the replica loads its snapshot, until key-load-delay is reset. */
