@@ -29,7 +29,7 @@ const struct cli_command remove_command = {
         "required to remove an unreachable replica while most primaries are unreachable.",
     .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "remove it even if its primary refuses BGSAVE, or if a member is down; don't "
-                     "reuse its address until that member has forgotten it" } },
+                     "reuse the removed node's address until that member has forgotten it" } },
     .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,
     .words_max = 1,

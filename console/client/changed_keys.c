@@ -33,9 +33,10 @@ struct changed_keys_question {
     int64_t offset; /* at which the command begins */
     uint64_t database;
     char name[COMMAND_NAME_MAX];
-    uint64_t other_database; /* that it names, if it is a renamed MOVE or COPY */
-    struct buffer other_key; /* owned; the key in that database */
-    const char *original;    /* which of the two it would be */
+    /* If the command is a renamed MOVE or COPY, it also writes this key. */
+    uint64_t other_database;
+    struct buffer other_key; /* owned */
+    const char *original;    /* "move" or "copy", whichever fits the arguments */
 };
 
 struct changed_keys {
