@@ -132,7 +132,7 @@ struct model *cli_model_unasked(struct cli *cli);
  * slotctl. If a primary has just lost keys, it first waits a few seconds for a takeover. */
 void cli_remember_losses(struct cli *cli);
 /* The same after polling every node, but fails if a shard has lost keys since this
- * client_wall_clock(). Returns an exit code. */
+ * client_wall_clock(), or if that is still undecided. Returns an exit code. */
 int cli_check_losses(struct cli *cli, int64_t since);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */
 struct client_node *cli_connection(struct cli *cli, const struct address *address);

@@ -57,8 +57,8 @@ static void findings_find_damaged_state(
     if (model->damaged_file[0] == '\0')
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "one of slotctl's state files was damaged, so it may have forgotten or missed a loss of "
-        "keys, or a node that has the only copy of some");
+        "one of slotctl's state files was damaged. It may have recorded a loss of keys, or a node "
+        "that has the only copy of some keys");
     finding->once = true;
     finding_advise(finding,
         "check whether each shard has as many keys as you expect. The file was saved as %s, and "
@@ -83,7 +83,8 @@ static void findings_find_missing_keys(
         finding->once = true;
         finding_advise(finding, "check the findings again now. If last-copy is listed, a replica "
                                 "still has the keys: follow its advice before that replica "
-                                "synchronizes. Otherwise, keys-lost will be reported");
+                                "synchronizes. If a replica is loading, wait for it. Otherwise, "
+                                "keys-lost will be reported");
     }
 }
 
@@ -112,7 +113,7 @@ static void findings_find_saved_keys(
             continue;
         struct format keys, age;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s saved its %s to a file before a full sync %s ago; that file may have writes that "
+            "%s has kept a file with %s from a full sync %s ago; that file may have writes that "
             "the cluster lacks",
             finding_node_name(model, i).text, format_keys(&keys, figures->copy_keys),
             format_duration(&age, figures->copy_age * 1000));

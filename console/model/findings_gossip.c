@@ -39,6 +39,20 @@ static const struct finding *findings_slot_problem(const struct findings *findin
     return NULL;
 }
 
+/* The replica that keeps a restarted slotd primary from serving clients; or MODEL_NOBODY. */
+static int findings_find_awaited_replica(const struct model *model, int primary)
+{
+    int replica = recovery_find_last_copy(model, primary);
+    if (replica == MODEL_NOBODY)
+        replica = model_find_loading_replica(model, primary);
+    if (replica == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    const struct model_node *own = model->nodes[primary], *its = model->nodes[replica];
+    bool is_newer_process = own->figures.uptime < its->figures.uptime;
+    return is_newer_process && model_node_is_slotd(own) && model_node_is_slotd(its) ? replica
+                                                                                    : MODEL_NOBODY;
+}
+
 /* The other nodes know no owner of that node's slots. NULL: there is no such node. */
 static const struct finding *findings_forgotten_owner(struct finding *const *items, size_t count)
 {
@@ -226,6 +240,7 @@ static void findings_find_refusing_state(
         if (finding->cause != NULL)
             continue;
         const struct finding *rejoined = findings_rejoined_owner(model);
+        int awaited = findings_find_awaited_replica(model, i);
         if (findings_lacks_owner(model, i))
             finding_set_repair(finding, model, REPAIR_MEET, i);
         else if (rejoined != NULL)
@@ -234,6 +249,11 @@ static void findings_find_refusing_state(
                 rejoined->name, rejoined->advice);
         else if (recovery_is_isolated_with_writes(model, i))
             recovery_backup_advise_isolated(finding, model, i);
+        else if (awaited != MODEL_NOBODY)
+            finding_advise(finding,
+                "wait: it has been restarted, and its replica %s may have more data and take over. "
+                "If that doesn't happen, check the other findings and its cluster bus port",
+                finding_node_name(model, awaited).text);
         else
             finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }

@@ -202,6 +202,7 @@ static void findings_advise_takeover(
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
+    int loading = model_find_loading_replica(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
     if (primary->health == MODEL_HIDDEN || findings_advise_on_old_id(finding, model, index))
         return;
@@ -211,6 +212,13 @@ static void findings_advise_takeover(
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (successor != MODEL_NOBODY)
         findings_advise_successor(finding, model, index, successor);
+    else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
+             (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
+        finding_advise(finding,
+            "wait until %s has loaded its data, and run slotctl check again: it may have the last "
+            "copy of the keys. Don't restart %s or %s until then",
+            finding_node_name(model, loading).text, finding_node_name(model, loading).text,
+            finding->name);
     else if (primary->address.port == 0)
         findings_advise_nameless(finding, model, index, &recovery);
     else if (primary->contact == MODEL_NOT_ASKED)

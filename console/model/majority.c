@@ -14,9 +14,17 @@ static bool majority_loses_keys(const struct model *model, int primary, int repl
     return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.drops_keys;
 }
 
+/* Which replicas count as candidates. Each choice excludes more than the one before. */
+enum majority_candidates {
+    MAJORITY_ALL,
+    MAJORITY_FRESH,  /* their data isn't too old for an election */
+    MAJORITY_LOADED, /* they aren't loading either */
+};
+
 /* The best replica that may stand for election, if its primary is down and that election could
- * lose keys; otherwise MODEL_NOBODY. soon: skip those whose data is too old for an election now. */
-static int majority_find_outdated(const struct model *model, int primary, bool soon)
+ * lose keys; otherwise MODEL_NOBODY. */
+static int majority_find_outdated(
+    const struct model *model, int primary, enum majority_candidates candidates)
 {
     const struct model_node *node = model->nodes[primary];
     int replicas[MODEL_REPLICAS_MAX];
@@ -25,7 +33,9 @@ static int majority_find_outdated(const struct model *model, int primary, bool s
     unsigned count = model_shard_replicas(model, node->shard, replicas);
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *replica = model->nodes[replicas[r]];
-        if (soon ? takeover_will_stand(model, replica) : takeover_may_stand(replica))
+        if (takeover_may_stand(replica) &&
+            (candidates < MAJORITY_FRESH || takeover_will_stand(model, replica)) &&
+            (candidates < MAJORITY_LOADED || !model_node_is_loading(replica)))
             return majority_loses_keys(model, primary, replicas[r]) ? replicas[r] : MODEL_NOBODY;
     }
     return MODEL_NOBODY;
@@ -35,7 +45,7 @@ static int majority_find_outdated(const struct model *model, int primary, bool s
 static bool majority_add_if_at_risk(
     struct majority_risk *risk, const struct model *model, int primary)
 {
-    int replica = majority_find_outdated(model, primary, false);
+    int replica = majority_find_outdated(model, primary, MAJORITY_ALL);
     if (replica != MODEL_NOBODY && takeover_can_be_elected(model, model->nodes[primary]))
         return false;
     if (replica != MODEL_NOBODY && risk->count < 2) {
@@ -124,7 +134,7 @@ static bool majority_find_election(
     const struct model *model, int primary, struct recovery *recovery)
 {
     const struct model_node *node = model->nodes[primary];
-    int replica = majority_find_outdated(model, primary, true);
+    int replica = majority_find_outdated(model, primary, MAJORITY_LOADED);
     if (replica == MODEL_NOBODY || model->nodes[replica]->figures_at == 0 ||
         node->address.port == 0 /* it is never suspected */ ||
         !takeover_can_be_elected(model, node))
@@ -163,7 +173,7 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
 bool majority_permits_votes(const struct model *model, int node, struct error *error)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        int replica = i != node ? majority_find_outdated(model, i, true) : MODEL_NOBODY;
+        int replica = i != node ? majority_find_outdated(model, i, MAJORITY_FRESH) : MODEL_NOBODY;
         if (replica != MODEL_NOBODY)
             return !majority_advise(
                 model, &(struct majority_risk){ 1, { i }, { replica } }, node, error);

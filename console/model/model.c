@@ -352,6 +352,16 @@ int model_find_replica(
     return MODEL_NOBODY;
 }
 
+static bool model_is_loading(const struct model *model, int index)
+{
+    return model_node_is_loading(model->nodes[index]);
+}
+
+int model_find_loading_replica(const struct model *model, int primary)
+{
+    return model_find_replica(model, primary, model_is_loading);
+}
+
 /* Whether a replica would lose keys of its primary if it took over. */
 static bool model_is_too_small(const struct model *model, const struct model_node *replica)
 {

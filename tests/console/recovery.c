@@ -617,7 +617,7 @@ Test(console_recovery, the_file_with_replaced_keys_is_named, VARIANT_TEST)
     cluster_fill(cluster, "second:", MORE_KEYS);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
-    expect_found(port, "keys-saved", "note", "saved its 1,500 keys");
+    expect_found(port, "keys-saved", "note", "a file with 1,500 keys");
     const char *name = strstr(slotctl_output, "dump.rdb.replaced-1");
     cr_assert_not_null(name, "%s", slotctl_output);
     name = node_path(primary, scratch_printf("%.*s", (int)strcspn(name, " "), name));

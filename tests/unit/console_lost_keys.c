@@ -390,6 +390,24 @@ Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
         LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
 }
 
+Test(console_lost_keys, no_keys_count_as_lost_while_a_replica_is_loading)
+{
+    struct model_event loss;
+    come_back("run_id:b");
+    outage_set_replica(model, 0, "loading:1");
+    cr_expect_eq(compare(&loss), LOST_KEYS_MISSING);
+    fake_cluster_say(model, 7001, "run_id:b\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    fake_cluster_say(model, 7001, "run_id:c\r\n");
+    merge_at(41000);
+    merge_at(51000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"));
+    cr_expect_not_null(fake_cluster_finding(model, "keys-missing"));
+    outage_set_replica(model, 0, "loading:0");
+    merge_at(57000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
+}
+
 /* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */
 Test(console_lost_keys, an_earlier_failover_does_not_turn_deletions_into_a_loss)
 {

@@ -300,6 +300,16 @@ Test(console_recovery, the_keys_of_a_replica_are_saved_while_its_primary_is_load
     plan_free(&plan);
 }
 
+Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_it_has_so_far)
+{
+    fake_cluster_silence(model, 7004);
+    outage_set_replica(model, OLD, "master_link_down_since_seconds:20\r\nloading:1");
+    fake_cluster_kill(model, 7001);
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "wait until 7005 has loaded its data") == advice, "%s", advice);
+}
+
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
 static void lose_after_a_move(const char *primary, const char *former)
 {
