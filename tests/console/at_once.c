@@ -177,6 +177,31 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* The other move begins after the first check, while this one waits for the target's replica. */
+Test(console_at_once, a_move_closes_its_first_slot_if_another_has_begun_meanwhile, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(
+        017, 2, 1, "%s", "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = cluster_replica_of(cluster, target);
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(target), status;
+    node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(target, "OK", "SET %s 1", cluster_find_key(cluster, target));
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes", port, port));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting until a"));
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    wait_until(20000, strstr(file_read(output, NULL), "another program is moving slots to"));
+    cr_expect_eq(node_calls(target, "cluster|setslot"), 2, "IMPORTING and STABLE");
+    cr_expect_null(strchr(node_text(target, "CLUSTER NODES"), '['));
+    cr_expect_null(strchr(node_text(source, "CLUSTER NODES"), '['));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+}
+
 Test(console_at_once, a_node_is_not_removed_and_given_slots_at_the_same_time, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
@@ -600,7 +625,7 @@ static void no_pair_of_operations_loses_a_key(void)
     for (int hosts = 2; getenv("EVERY_CASE") != NULL && hosts > 0; hosts--)
         run_every_pair(hosts);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
-        run_pair(&others[i], 2);
+        run_pair(&others[i], i % 3 == 1 ? 1 : 2); /* some from a single host */
 }
 
 TEST_BOTH(console_at_once, no_pair_of_operations_loses_a_key, LONG_TEST)

@@ -338,6 +338,8 @@ static void members_that_were_half_changed_are_completed(void)
     int port = cluster_first_port(cluster), added = node_port(new);
 
     kill_at(" gets slots ", scratch_printf("create %s %s %s --yes", a, b, c));
+    slotctl("-p %d status", port);
+    cr_expect_not(slotctl_printed("--back"), "a creation can't be undone: %s", slotctl_output);
     resume_all(port);
     cluster_wait_ok(cluster, 20000);
     cr_expect_eq(slotctl("create %s %s %s --yes", a, b, c), 1, "it is complete now");

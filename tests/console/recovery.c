@@ -392,6 +392,22 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_is_no_last_copy,
     cr_expect(slotctl_printed("in the slots of other shards"), "%s", slotctl_output);
 }
 
+Test(console_recovery, the_dashboard_advises_a_takeover_before_a_restart, LONG_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 1000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    struct terminal *terminal = terminal_start(200, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "900 keys");
+    node_kill(primary);
+    terminal_wait(terminal, SHOW_MS, "are not served");
+    press(terminal, "Enter", scratch_printf("et %d take over before you start", port));
+    terminal_wait(terminal, SHOW_MS, "has 900 of 900 keys");
+    terminal_end(terminal);
+}
+
 /* Replicas of Redis copy a primary that has come back without its data. */
 Test(console_recovery, lost_keys_are_reported)
 {

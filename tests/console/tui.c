@@ -405,10 +405,12 @@ Test(tui, shows_that_a_move_has_failed_during_a_pause)
 /* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
 Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
 {
-    struct cluster *cluster = start_cluster();
+    struct cluster *cluster = cluster_start(3, 1, "cluster-databases 2\n");
     struct node *source = owner(cluster, 3300);
-    for (int i = 0; i < 40; i++)
+    for (int i = 0; i < 40; i++) {
+        node_expect(source, "OK", "SELECT %d", i / 20); /* the progress counts all databases */
         node_expect(source, "100000", "SETRANGE %s%d 99999 x", i % 2 ? "{b}" : "{f}", i);
+    }
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
     struct terminal *terminal = open_map(cluster, 100, 24, "SLOTCTL_MOVE_METHOD=atomic");
     command(terminal, "mark 3168-3300");

@@ -26,6 +26,34 @@ Test(last_copy_replica, new_replica_cannot_take_over_before_it_is_in_sync)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* Both have offset 0 while the replica is loading. */
+Test(last_copy_replica, standalone_failover_does_not_promote_a_replica_without_data, LONG_TEST)
+{
+    struct node *primary = node_start("%s", long_timeout);
+    for (int i = 0; i < KEYS; i++)
+        node_expect(primary, "OK", "SET k%d 1", i);
+    struct node *empty = node_start("key-load-delay 1000000\n");
+    node_expect(empty, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, strcmp(node_text(primary, "FAILOVER TIMEOUT 500"), "OK") == 0);
+    wait_until(20000, node_info_is(primary, "master_failover_state", "no-failover"));
+    cr_expect(node_has_role(primary, "master") && node_has_role(empty, "slave"));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
+    node_expect(empty, "OK", "CONFIG SET key-load-delay 0");
+}
+
+Test(last_copy_replica, shutdown_does_not_hand_over_to_a_replica_without_data, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 60\n");
+    struct node *primary = cluster->nodes[0], *empty = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "k", KEYS);
+    cluster_meet_node(cluster, empty);
+    node_expect(empty, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, cluster_sees(primary, empty, "slave"));
+    node_expect(primary, "-ERR*", "SHUTDOWN FAILOVER SAFE");
+    cr_expect(node_has_role(empty, "slave"));
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
 /* Redis only compares the offsets, so its primary has to refuse. */
 Test(last_copy_replica, new_redis_replica_cannot_take_over_before_it_is_in_sync, CASE_TEST)
 {

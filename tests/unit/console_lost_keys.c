@@ -2,6 +2,7 @@
 #include "console/model/lost_keys.h"
 
 #include "console/model/build.h"
+#include "console/model/format.h"
 #include "console/model/recovery.h"
 #include "tests/support/choice.h"
 #include "tests/support/fake_cluster.h"
@@ -86,6 +87,9 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     cr_expect(strstr(finding->text, "shard A has lost 5,461 of 5,461 keys: 7001 was restarted "
                                     "without them") != NULL,
         "%s", finding->text);
+    struct format clock;
+    const char *when = format_day_clock(&clock, model->merged_wall, model->merged_wall);
+    cr_expect_not_null(strstr(finding->text, when), "%s", finding->text);
     fake_cluster_say(model, 7001, "run_id:b\r\ndb0:keys=9000,expires=0\r\n");
     merge_at(90000);
     cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "new keys are no old ones");

@@ -232,6 +232,8 @@ Test(console_recovery, a_replica_without_data_takes_over_only_if_the_loss_is_acc
     cr_expect(strstr(error.text, "7005 has 0 of 5,461 keys") != NULL, "%s", error.text);
     cr_assert(plan_repair(model, finding, &(struct plan_loss){ finding->slots }, &plan, &error),
         "%s", error.text);
+    cr_expect(strstr(plan.notes, "7005 has 0 of 5,461 keys") && !strstr(plan.notes, "last writes"),
+        "%s", plan.notes);
     cr_expect(plan.loses_keys);
     plan_free(&plan);
 }
