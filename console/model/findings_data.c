@@ -19,7 +19,8 @@ static void findings_find_lost_keys(
     unsigned count = 0;
     for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
         if (count < RECOVERY_OTHERS_MAX && !recovery_is_last_copy(model, i) &&
-            (recovery_has_orphaned_keys(model, i) || recovery_has_unknown_data(model, i)))
+            (recovery_has_orphaned_keys(model, i) || recovery_has_unknown_data(model, i) ||
+                (model->nodes[i]->replica && model_node_is_loading(model->nodes[i]))))
             holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, true };
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
@@ -81,10 +82,10 @@ static void findings_find_missing_keys(
             "%s, the primary of shard %s, is missing %s after a restart or failover",
             finding_node_name(model, shard->primary).text, shard->letter, format_keys(&text, keys));
         finding->once = true;
-        finding_advise(finding, "check the findings again now. If last-copy is listed, a replica "
-                                "still has the keys: follow its advice before that replica "
-                                "synchronizes. If a replica is loading, wait for it. Otherwise, "
-                                "keys-lost will be reported");
+        finding_advise(finding,
+            "check the findings again now. If last-copy is listed, a replica "
+            "still has the keys: follow its advice before that replica "
+            "synchronizes. Unless a replica takes over, keys-lost will be reported");
     }
 }
 
@@ -185,6 +186,17 @@ static void findings_find_last_copy(
         if (!model_node_is_slotd(model->nodes[i]) && primary->shard >= 0 &&
             lost_keys_count_pending(model, &model->shards[primary->shard]) > 0)
             finding->since = model->merged_at - LAST_COPY_MS; /* show it at once */
+        int loading = model_find_loading_replica(model, index);
+        if (loading != MODEL_NOBODY) {
+            struct recovery_holder both[] = { { i, RECOVERY_IN_MEMORY },
+                { loading, RECOVERY_IN_MEMORY } };
+            finding_advise(finding,
+                "first %s. Then wait until %s has loaded its data, which may be newer, and run "
+                "slotctl check again",
+                recovery_backup_describe(model, both, 2).text,
+                finding_node_name(model, loading).text);
+            continue;
+        }
         bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {

@@ -217,8 +217,8 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
                 lost_keys_find_loss(model, shard, had, wall))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
-            if (had->missing_since == 0 || /* a loading replica may turn out to have the keys */
-                model_find_loading_replica(model, shard->primary) != MODEL_NOBODY)
+            if (had->missing_since == 0 ||
+                recovery_waits_for_loading_replica(model, shard->primary))
                 had->missing_since = now;
             if (now - had->missing_since < SETTLE_MS)
                 continue;
@@ -633,7 +633,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     if (fate.lost == 0 && !has_rolled_back)
         fate.result = LOST_KEYS_NONE;
     else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
-             model_find_loading_replica(model, model_find_id(model, &node->id)) != MODEL_NOBODY ||
+             recovery_waits_for_loading_replica(model, model_find_id(model, &node->id)) ||
              (fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder)))
         fate.result = LOST_KEYS_MISSING;
     else if (fate.holder == MODEL_NOBODY)

@@ -7,6 +7,15 @@
 
 enum { NAMED_MAX = 8 }; /* nodes per enum recovery_place */
 
+/* A node that is loading its data refuses SAVE, but has that data in a file. */
+static enum recovery_place recovery_backup_place_of(
+    const struct model *model, const struct recovery_holder *holder)
+{
+    return holder->place == RECOVERY_IN_MEMORY && model_node_is_loading(model->nodes[holder->node])
+               ? RECOVERY_ON_DISK
+               : holder->place;
+}
+
 /* What the user should know about the copy, in parentheses; or nothing. */
 static void recovery_backup_add_details(
     struct buffer *out, const struct model *model, const struct recovery_holder *holder)
@@ -17,6 +26,8 @@ static void recovery_backup_add_details(
     if (holder->place == RECOVERY_SET_ASIDE)
         buffer_printf(out, " (%.100s, with %s)", node->figures.copy_file,
             format_keys(&keys, node->figures.copy_keys));
+    else if (model_node_is_loading(node))
+        buffer_append_text(out, " (now, while it is still loading them)");
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
         buffer_printf(out, " (%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
@@ -47,12 +58,12 @@ static void recovery_backup_add_step(struct buffer *out, const struct model *mod
     };
     unsigned total = 0, named = 0;
     for (unsigned h = 0; h < count; h++)
-        total += holders[h].place == place;
+        total += recovery_backup_place_of(model, &holders[h]) == place;
     if (total == 0)
         return;
     buffer_printf(out, "%s%s", out->len > 0 ? ", and " : "", steps[place].start);
     for (unsigned h = 0; h < count && named < NAMED_MAX; h++) {
-        if (holders[h].place != place)
+        if (recovery_backup_place_of(model, &holders[h]) != place)
             continue;
         named++;
         buffer_printf(out, "%s %s",

@@ -264,6 +264,13 @@ bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
     return is_full && model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
 }
 
+bool recovery_waits_for_loading_replica(const struct model *model, int primary)
+{
+    int replica = model_find_loading_replica(model, primary);
+    return replica != MODEL_NOBODY && model_node_is_slotd(model->nodes[replica]) &&
+           model_node_is_slotd(model->nodes[primary]) && !model->nodes[primary]->says_ok;
+}
+
 int recovery_find_last_copy(const struct model *model, int primary)
 {
     return model_find_replica(model, primary, recovery_is_last_copy);

@@ -76,6 +76,10 @@ struct cluster_replication {
     /* A replica that is checking or loading a snapshot: a node with a lower offset than this lacks
      * some of its data. 0: there is no such snapshot. */
     uint64_t snapshot_offset;
+    bool primary_may_have_restarted; /* since it sent that snapshot */
+    /* A primary that has just started: where its files end in the replication stream, but at least
+     * 1. 0: it has loaded none, or they record no offset. */
+    uint64_t loaded_offset;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
     bool is_stopping;         /* a shutdown is under way */

@@ -41,7 +41,8 @@
  * or Valkey can't be held back, so there is no such wait if it has lost its data.
  *
  * A replica first applies all writes of its primary that it has received. If that is a snapshot, it
- * announces the snapshot's offset while it loads, so that nodes with less data wait for it.
+ * announces the snapshot's offset while it loads, so that nodes with less data wait until it is
+ * done.
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
@@ -306,7 +307,9 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     if (rivals.asking == NULL)
         return wait->until != 0 &&
                cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
-    if (wait->since == 0 || wait->since < cluster->health.minority_time)
+    bool is_loading =
+        rivals.asking->is_loading && cluster->now - rivals.asking->candidate_time < ASKING;
+    if (wait->since == 0 || wait->since < cluster->health.minority_time || is_loading)
         wait->since = cluster->now;
     if (cluster->now - wait->since > rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
         return false;
@@ -317,8 +320,8 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
 }
 
 /* Tells the shard that this replica is about to ask for votes. A restarted primary then doesn't
- * serve clients, and siblings with less data wait. Only slotd understands the message. */
-static void election_announce(struct cluster *cluster)
+ * serve clients, and siblings with less data than `offset` wait. Only slotd understands this. */
+static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t flags)
 {
     const struct cluster_node *primary = cluster->myself->primary;
     if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
@@ -326,26 +329,25 @@ static void election_announce(struct cluster *cluster)
     cluster->election.last_request = cluster->now;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if ((node == primary || node->primary == primary) && link_get_peer(node) != LINK_PEER_OTHER)
-            outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION);
+        if ((node == primary || (node->primary == primary && node->offset < offset)) &&
+            link_get_peer(node) != LINK_PEER_OTHER)
+            outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION | flags);
     }
 }
 
-/* A replica that is loading a snapshot can't ask its primary whether it has lost its data. But a
- * primary's offset falls below that of its snapshot only in a restart. */
-static void election_await_snapshot(struct cluster *cluster, uint64_t offset)
+/* A replica that is loading a snapshot can't ask a restarted primary whether it has lost its data.
+ * The primary decides that from the offset. */
+static void election_await_snapshot(
+    struct cluster *cluster, const struct cluster_replication *replication)
 {
-    struct cluster_node *primary = cluster->myself->primary;
-    bool is_behind = primary->offset < offset;
-    int64_t age = cluster->now - primary->offset_time;
-    if (is_behind && age >= REQUEST_AGAIN && primary->ping_sent == 0 && link_is_up(primary))
-        outgoing_ping(cluster, primary->link, MESSAGE_PING);
+    bool is_failed = node_is_failed(cluster->myself->primary);
     if (cluster->config.replica_no_failover ||
-        !(node_is_failed(primary) || (is_behind && age < ASKING)))
+        !(is_failed || replication->primary_may_have_restarted))
         return;
-    election_log_reason(cluster, "This replica is loading a snapshot of its master.");
-    cluster->election.snapshot_offset = offset;
-    election_announce(cluster);
+    if (is_failed)
+        election_log_reason(cluster, "This replica is loading a snapshot of its master.");
+    cluster->election.snapshot_offset = replication->snapshot_offset;
+    election_announce(cluster, replication->snapshot_offset, MESSAGE_LOADING);
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -431,7 +433,7 @@ void election_check(struct cluster *cluster)
         replication = cluster->host.replication(cluster->host.context);
     election->snapshot_offset = 0;
     if (replication.snapshot_offset > 0) {
-        election_await_snapshot(cluster, replication.snapshot_offset);
+        election_await_snapshot(cluster, &replication);
         return;
     }
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
@@ -471,7 +473,7 @@ void election_check(struct cluster *cluster)
         return;
     }
     if (replication.primary_lost_data)
-        election_announce(cluster);
+        election_announce(cluster, replication.offset, 0);
     election_update_rank(cluster, replication.offset);
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");

@@ -36,6 +36,8 @@ enum message_flag { /* the message flags of the header */
     /* Only slotd knows the following ones. MFSTART of a primary: its disk has failed
      * (withdrawal.c). */
     MESSAGE_DISK_FAILED = 32,
+    /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). */
+    MESSAGE_LOADING = 32,
     /* PING, PONG, MEET: the sender understands envelopes and brief gossip (links.c). */
     MESSAGE_COMPACT = 64,
     /* PING: a primary asks its replica not to stand for election. PONG: the replica promises that

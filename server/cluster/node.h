@@ -64,6 +64,7 @@ struct cluster_node {
     int64_t data_received;    /* time of the last message of any type */
     int64_t fail_time;        /* when it was flagged FAIL */
     int64_t candidate_time;   /* when it last asked for votes, or announced that; 0: never */
+    bool is_loading;          /* it was loading a snapshot at that time */
     int64_t voted_time;       /* when this node last voted for one of its replicas */
     uint64_t voted_epoch;     /* in which election that was */
     /* When the latest PING was sent that it has answered; 0: none. A replica of this node must also

@@ -249,16 +249,26 @@ static void receive_publish(struct cluster *cluster, struct incoming *in)
         in->message->channel, in->message->payload);
 }
 
+/* Whether the request says that a replica of this node has data that this process lacks. A
+ * connected replica is loading a snapshot of this process, not of an earlier one. */
+static bool receive_claims_more_data(const struct cluster *cluster, const struct incoming *in)
+{
+    uint8_t flags = in->message->message_flags;
+    if (!in->sender->is_loading)
+        return (flags & (MESSAGE_FORCE_VOTE | MESSAGE_NO_ELECTION)) != 0;
+    return !cluster_has_replica(cluster, in->sender, false) &&
+           cluster->host.replication(cluster->host.context).loaded_offset < in->message->offset;
+}
+
 static void receive_auth_request(struct cluster *cluster, struct incoming *in)
 {
     uint8_t flags = in->message->message_flags;
     bool is_own_replica = in->sender->primary == cluster->myself;
     bool wants_vote = (flags & MESSAGE_NO_ELECTION) == 0;
-    /* A connected replica is loading a snapshot of this process, not of an earlier one. */
-    if (is_own_replica && (wants_vote ? (flags & MESSAGE_FORCE_VOTE) != 0
-                                      : !cluster_has_replica(cluster, in->sender, false)))
-        health_note_candidate(cluster);
     in->sender->candidate_time = cluster->now;
+    in->sender->is_loading = !wants_vote && (flags & MESSAGE_LOADING) != 0;
+    if (is_own_replica && receive_claims_more_data(cluster, in))
+        health_note_candidate(cluster);
     if (!wants_vote)
         return;
     if (is_own_replica)

@@ -35,6 +35,7 @@ static char path[64];
 static char unloaded_path[64];
 
 static _Atomic int64_t arrived_offset = -1; /* written by the thread of primary_link.c */
+static atomic_bool has_reconnected;         /* set by any thread, cleared by full_sync_run */
 
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -339,6 +340,16 @@ int64_t full_sync_arrived_offset(void)
     return atomic_load(&arrived_offset);
 }
 
+void full_sync_note_reconnection(void)
+{
+    atomic_store(&has_reconnected, true);
+}
+
+bool full_sync_primary_may_have_restarted(void)
+{
+    return atomic_load(&has_reconnected);
+}
+
 static enum full_sync_result full_sync_prepare(
     const struct journal *journal, struct full_sync_guard guard, int *database, struct error *error)
 {
@@ -389,6 +400,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
     int *database, struct error *error)
 {
+    atomic_store(&has_reconnected, false);
     full_sync_retire_unloaded(position);
     enum full_sync_result result = full_sync_receive_file(socket, error);
     full_sync_set_loading(&socket->transport);

@@ -83,6 +83,17 @@ static uint64_t replication_find_snapshot_offset(void)
     return offset > LOST_DATA_CONTROL_BYTES ? (uint64_t)(offset - LOST_DATA_CONTROL_BYTES) : 1;
 }
 
+static uint64_t replication_find_loaded_offset(void)
+{
+    struct node_id provisional = data_set_provisional();
+    int64_t offset = data_set_aof_offset();
+    if (offset < 0)
+        offset = journal_history(journal).second_offset - 1;
+    if (offset < 0 || node_id_is_set(&provisional))
+        return 0;
+    return offset > 0 ? (uint64_t)offset : 1;
+}
+
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
@@ -105,6 +116,8 @@ struct cluster_replication replication_for_cluster(void)
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
         .snapshot_offset = replication_find_snapshot_offset(),
+        .primary_may_have_restarted = full_sync_primary_may_have_restarted(),
+        .loaded_offset = replication_find_loaded_offset(),
         .primary_lost_data = status.primary_lost_data,
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
@@ -146,6 +159,7 @@ void replication_check_connection(uint64_t primary_offset)
     if ((primary_offset <= reach || !primary_link_is_up()) && primary_socket_break_stalled())
         log_write(LOG_NOTICE, "Reconnecting to the primary, because it is reachable on the cluster "
                               "bus but does not answer on the replication connection");
+    full_sync_note_reconnection();
     primary_link_retry();
 }
 

@@ -385,19 +385,18 @@ Test(last_copy_replica, promotion_is_confirmed_only_when_the_snapshot_is_loaded,
     node_expect(replica, "OK", "SET after 1");
 }
 
-/* Kills the primary while the replica loads its snapshot, until key-load-delay is reset. */
-static void lose_primary_during_load(struct node *replica, struct node *primary)
+/* Lets the replica reconnect, and load a snapshot until key-load-delay is reset. */
+static void begin_slow_load(struct node *replica)
 {
     node_expect(
-        replica, "OK", "CONFIG SET key-load-delay 100000 masteruser %s masterauth %s", "", "");
-    wait_until(20000,
-        node_log_has(replica, "Loading DB in memory") && node_info_is(replica, "loading", "1"));
-    node_kill(primary);
+        replica, "OK", "CONFIG SET key-load-delay 500000 masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_info_is(replica, "loading", "1"));
 }
 
-Test(last_copy_replica, empty_primary_waits_for_a_replica_that_is_loading_its_snapshot, LONG_TEST)
+/* The snapshot has offset 0, because the primary has never had a replica. */
+static struct cluster *start_with_cut_off_replica(void)
 {
-    struct cluster *cluster = cluster_start(3, 0, "%s", long_timeout);
+    struct cluster *cluster = cluster_start(3, 0, "%srepl-ping-replica-period 1\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
     cluster_fill(cluster, "{06S}", KEYS);
     cluster_meet_node(cluster, replica);
@@ -405,17 +404,40 @@ Test(last_copy_replica, empty_primary_waits_for_a_replica_that_is_loading_its_sn
     node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
     wait_until(20000, cluster_sees(primary, replica, "slave"));
     node_expect(primary, "OK", "CLUSTER SAVECONFIG");
-    lose_primary_during_load(replica, primary);
+    return cluster;
+}
+
+Test(last_copy_replica, empty_primary_waits_for_a_replica_that_is_loading_its_snapshot, LONG_TEST)
+{
+    struct cluster *cluster = start_with_cut_off_replica();
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    begin_slow_load(replica);
+    node_kill(primary);
     node_restart(primary);
-    assert_for(4000, strstr(node_text(primary, "SET {06S}new 1"), "CLUSTERDOWN") != NULL);
+    node_start_replica(primary, ""); /* the PINGs to it raise the offset */
+    assert_for(5000, strstr(node_text(primary, "SET {06S}new 1"), "CLUSTERDOWN") != NULL);
     node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
     wait_until(20000, node_in_sync(primary, replica));
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
 }
 
+Test(last_copy_replica, primary_with_all_its_data_does_not_wait_for_a_loading_replica, LONG_TEST)
+{
+    struct cluster *cluster = start_with_cut_off_replica();
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    begin_slow_load(replica);
+    node_expect(primary, "OK", "SAVE");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "EXISTS {06S}0"), "1") == 0);
+    cr_expect(node_info_is(replica, "loading", "1"));
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+}
+
 Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_snapshot, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, "%srepl-backlog-size 16kb\n", long_timeout);
+    struct cluster *cluster =
+        cluster_start(3, 0, "repl-backlog-size 16kb\nrepl-diskless-sync-delay 0\n");
     struct node *primary = cluster->nodes[0], *replicas[2];
     for (int i = 0; i < 2; i++) {
         replicas[i] = cluster_add_node(cluster, NULL);
@@ -428,9 +450,10 @@ Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_s
     disconnect_replica(replicas[1], primary);
     for (int i = 0; i < 10; i++) /* more than the backlog holds */
         cluster_fill(cluster, "{06S}", KEYS);
-    lose_primary_during_load(replicas[0], primary);
+    begin_slow_load(replicas[0]);
+    node_kill(primary);
     wait_until(20000, node_log_has(replicas[1], "Waiting for another replica"));
-    assert_for(2000, node_has_role(replicas[1], "slave"));
+    assert_for(8000, node_has_role(replicas[1], "slave")); /* longer than an election */
     node_expect(replicas[0], "OK", "CONFIG SET key-load-delay 0");
     wait_until(20000, node_has_role(replicas[0], "master"));
     cr_expect_eq(node_integer(replicas[0], "DBSIZE"), KEYS);

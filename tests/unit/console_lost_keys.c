@@ -394,22 +394,32 @@ Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
         LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
 }
 
-Test(console_lost_keys, no_keys_count_as_lost_while_a_replica_is_loading)
+Test(console_lost_keys, no_keys_count_as_lost_while_the_primary_waits_for_a_loading_replica)
 {
+    static const char slotd[] = "slotd_version:0.1.0\r\n";
     struct model_event loss;
-    come_back("run_id:b");
-    outage_set_replica(model, 0, "loading:1");
+    struct model_node *primary = come_back(scratch_printf("%srun_id:b", slotd));
+    outage_set_replica(model, 0, scratch_printf("%sloading:1", slotd));
+    primary->says_ok = true;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "new keys would hide the loss");
+    primary->says_ok = false;
     cr_expect_eq(compare(&loss), LOST_KEYS_MISSING);
     fake_cluster_say(model, 7001, "run_id:b\r\ndb0:keys=5461,expires=0\r\n");
     merge_at(40000);
-    fake_cluster_say(model, 7001, "run_id:c\r\n");
+    fake_cluster_say(model, 7001, scratch_printf("%srun_id:c\r\n", slotd));
     merge_at(41000);
     merge_at(51000);
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
     cr_expect_not_null(fake_cluster_finding(model, "keys-missing"));
-    outage_set_replica(model, 0, "loading:0");
+    outage_set_replica(model, OLD, "redis_version:7.0.15\r\nloading:1");
     merge_at(57000);
-    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
+    for (int i = 0; i < 2; i++) {
+        const struct finding *finding =
+            fake_cluster_finding(model, i ? "node-loading" : "keys-lost");
+        cr_assert(finding != NULL && finding->severity == FINDING_PROBLEM);
+        cr_expect_not_null(
+            strstr(finding->advice, "copy the files of 7005"), "%s", finding->advice);
+    }
 }
 
 /* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */

@@ -310,6 +310,27 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect(strstr(advice, "wait until 7005 has loaded its data") == advice, "%s", advice);
+    struct plan plan;
+    struct error error;
+    cr_expect_not(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
+        RECOVERY_NO_COPY, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "7005 is loading"), "%s", error.text);
+}
+
+Test(console_recovery, an_outdated_last_copy_waits_for_a_sibling_that_is_loading)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_say(model, 7001, "master_replid:new\r\nuptime_in_seconds:5\r\n");
+    fake_cluster_say(model, 7004, "role:slave\r\nloading:1\r\ndb0:keys=10,expires=0\r\n");
+    outage_set_replica(model, OLD, "master_replid:old\r\nmaster_link_down_since_seconds:900");
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+    cr_expect(strstr(advice, "wait until 7004 has loaded") && !strstr(advice, "--takeover"), "%s",
+        advice);
+    cr_expect_not(plan_failover(
+        model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "7004 is still loading"), "%s", error.text);
 }
 
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
