@@ -109,7 +109,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
 {
     struct bytes argv[4] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE") };
     struct cli_nodes nodes = { 0 };
-    struct cli_key_list refused = { 0 };
+    struct cli_key_list refused = { 0 }, differing = { 0 };
     size_t count = functions->count, argc = replace ? 3 : 2, known = 0, loaded = 0;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
@@ -124,12 +124,14 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         if (other != NULL && !is_everywhere) { /* a function's result would depend on the slot */
             cli_key_list_add(&refused, cli_functions_name(argv[argc]));
             error_set(refusal,
-                "function libraries refused: %s\n%s has a different version, and other primaries "
+                "function libraries refused: %s; %s has a different version, and other primaries "
                 "have none: load the version that you want on all of them with FUNCTION LOAD "
                 "REPLACE",
                 refused.names, other->name);
             continue;
         }
+        if (other != NULL)
+            cli_key_list_add(&differing, cli_functions_name(argv[argc]));
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(nodes.items[j].error))
@@ -140,7 +142,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
             ++*(there ? &known : &loaded);
         } else if (refusal != NULL && reply_is_error(failed->reply)) {
             cli_key_list_add(&refused, cli_functions_name(argv[argc]));
-            error_set(refusal, "function libraries refused: %s\n%s: %.200s", refused.names,
+            error_set(refusal, "function libraries refused: %s; %s: %.200s", refused.names,
                 failed->name, failed->error);
         } else {
             snprintf(keys->failure, sizeof keys->failure,
@@ -152,6 +154,8 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
     if (count > 0)
         cli_print(cli, "function libraries: %zu restored, %zu already existed%s%s\n", loaded, known,
             refused.count > 0 ? "; refused: " : "", refused.names);
+    if (differing.count > 0)
+        cli_print(cli, "the cluster keeps its own, different version of: %s\n", differing.names);
     return keys->failure[0] == '\0';
 }
 

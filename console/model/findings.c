@@ -258,15 +258,16 @@ static void findings_log_new(struct model *model, const struct findings *before,
 }
 
 /* The verbs that the texts of findings use, and their past tense. Longer phrases come first. */
-static const char *const findings_verbs[][2] = { { "will soon", "was about to" }, { "is", "was" },
-    { "are", "were" }, { "has", "had" }, { "have", "had" }, { "isn't", "wasn't" },
-    { "hasn't", "hadn't" }, { "haven't", "hadn't" }, { "does", "did" }, { "doesn't", "didn't" },
-    { "do", "did" }, { "can", "could" }, { "can't", "couldn't" }, { "accepts", "accepted" },
-    { "accounts", "accounted" }, { "announce", "announced" }, { "announces", "announced" },
-    { "answers", "answered" }, { "claims", "claimed" }, { "denies", "denied" },
-    { "deny", "denied" }, { "differs", "differed" }, { "disagree", "disagreed" },
-    { "evicts", "evicted" }, { "expires in", "was due to expire in" }, { "keeps", "kept" },
-    { "lists", "listed" }, { "owns", "owned" }, { "refuses", "refused" }, { "rejects", "rejected" },
+static const char *const findings_verbs[][2] = { { "will soon", "was about to" },
+    { "doesn't have", "didn't have" }, { "is", "was" }, { "are", "were" }, { "has", "had" },
+    { "have", "had" }, { "isn't", "wasn't" }, { "hasn't", "hadn't" }, { "haven't", "hadn't" },
+    { "does", "did" }, { "doesn't", "didn't" }, { "do", "did" }, { "can", "could" },
+    { "can't", "couldn't" }, { "accepts", "accepted" }, { "accounts", "accounted" },
+    { "announce", "announced" }, { "announces", "announced" }, { "answers", "answered" },
+    { "claims", "claimed" }, { "denies", "denied" }, { "deny", "denied" },
+    { "differs", "differed" }, { "disagree", "disagreed" }, { "evicts", "evicted" },
+    { "expires in", "was due to expire in" }, { "keeps", "kept" }, { "lists", "listed" },
+    { "owns", "owned" }, { "refuses", "refused" }, { "rejects", "rejected" },
     { "responds", "responded" }, { "should be", "should have been" }, { "suspect", "suspected" },
     { "takes", "took" }, { "uses", "used" }, { "would lose", "would have lost" } };
 

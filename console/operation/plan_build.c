@@ -165,8 +165,8 @@ static bool plan_build_check_empty(
         return plan_build_refuse_member(model, node, error);
     if (node->figures.keys > 0) {
         return error_set(error,
-            "%.100s holds %lld keys, and a new node must be empty. Copy them into a cluster with "
-            "slotctl import before you delete them there",
+            "%.100s holds %lld keys, and a new node must be empty. Before you delete them, run "
+            "SAVE there and copy its RDB file: slotctl restore FILE adds them to a cluster",
             where, (long long)node->figures.keys);
     }
     if (model_view_own(&node->view)->range_count > 0) {

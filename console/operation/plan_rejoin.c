@@ -65,7 +65,7 @@ static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
     fits &= slot_set_is_subset(&rejoin->taken, &slots);
     return fits || error_set(rejoin->error,
                        "%s has keys or slots that don't belong to the shard of %s, so it may be "
-                       "another node. Copy its keys with slotctl import before you empty it",
+                       "another node. Run SAVE on it and copy its RDB file before you empty it",
                        finding_node_name(model, rejoin->node).text,
                        finding_node_name(model, rejoin->old).text);
 }
