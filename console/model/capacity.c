@@ -223,8 +223,11 @@ int64_t capacity_count_databases(const struct model_node *node)
 }
 
 /* If not all databases with keys are listed, this is a lower bound. */
-static unsigned capacity_highest_database(const struct model_figures *figures)
+unsigned capacity_highest_database(const struct model_node *node)
 {
+    const struct model_figures *figures = &node->figures;
+    if (node->figures_at == 0)
+        return node->last_seen.highest_database;
     unsigned highest = figures->database_count > 0 ? figures->database_count - 1 : 0;
     for (unsigned i = 0; i < figures->database_count && i < MODEL_DATABASES_MAX; i++)
         highest = figures->databases[i] > highest ? figures->databases[i] : highest;
@@ -233,7 +236,36 @@ static unsigned capacity_highest_database(const struct model_figures *figures)
 
 bool capacity_lacks_database(const struct model_node *node, const struct model_node *source)
 {
-    return capacity_highest_database(&source->figures) >= capacity_count_databases(node);
+    return capacity_highest_database(source) >= capacity_count_databases(node);
+}
+
+/* The directive takes effect only in a restart, which must not lose the node's own keys. */
+static struct finding_text capacity_advise_on_databases(
+    const struct model *model, int node, unsigned databases)
+{
+    const struct model_node *own = model->nodes[node];
+    struct finding_text text, name = finding_node_name(model, node);
+    struct format keys;
+    char how[100];
+    text_print(how, sizeof how, "as slotd or Valkey 9 with cluster-databases set to at least %u",
+        databases);
+    format_keys(&keys, own->figures.keys);
+    if (own->figures.keys <= 0)
+        text_print(text.text, sizeof text.text, "restart %s %s", name.text, how);
+    else if (!own->replica)
+        text_print(text.text, sizeof text.text,
+            "run slotctl backup, and use slotctl rolling to restart %s %s: a plain restart can "
+            "lose its %s",
+            name.text, how, keys.text);
+    else
+        text_print(text.text, sizeof text.text,
+            "%srestart %s %s, and without its data files, so that it copies all keys again",
+            own->figures.link_up && !model_has_surplus(model, own)
+                ? ""
+                : "it may have the last copy of some keys, so first run SAVE on it, and copy its "
+                  "RDB file. Once its primary is serving clients, ",
+            name.text, how);
+    return text;
 }
 
 /* --- both --- */
@@ -252,7 +284,7 @@ struct finding_text capacity_describe(const struct model *model, int node, int s
     struct format needed, limit;
     if (capacity_lacks_database(own, other))
         text_print(text.text, sizeof text.text, "%s has keys in database %u, which %s doesn't have",
-            finding_node_name(model, source).text, capacity_highest_database(&other->figures),
+            finding_node_name(model, source).text, capacity_highest_database(other),
             finding_node_name(model, node).text);
     else if (room != CAPACITY_HAS_ROOM)
         text_print(text.text, sizeof text.text,
@@ -270,10 +302,7 @@ struct finding_text capacity_advise(const struct model *model, int node, int sou
     const struct model_node *own = model->nodes[node], *other = model->nodes[source];
     struct finding_text text = { "" }, name = finding_node_name(model, node);
     if (capacity_lacks_database(own, other))
-        text_print(text.text, sizeof text.text,
-            "restart %s as slotd or Valkey 9 with cluster-databases set to at least %u%s",
-            name.text, capacity_highest_database(&other->figures) + 1,
-            own->replica ? ", and without its data files, so that it copies all keys again" : "");
+        text = capacity_advise_on_databases(model, node, capacity_highest_database(other) + 1);
     else if (capacity_find_room_as_primary(own, other) != CAPACITY_HAS_ROOM)
         text_print(text.text, sizeof text.text,
             "raise the maxmemory of %s, or set its maxmemory-policy to noeviction", name.text);

@@ -42,6 +42,8 @@ int64_t capacity_to_evict_after_change(
 struct finding_text capacity_advise_on_promotion(const struct model *model, int node);
 /* How many databases the node has; INT64_MAX: not known. */
 int64_t capacity_count_databases(const struct model_node *node);
+/* The highest database in which the node has keys, or had some when it was last seen. */
+unsigned capacity_highest_database(const struct model_node *node);
 /* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
  * writes such keys to another database, and slotd stops replicating. */
 bool capacity_lacks_database(const struct model_node *node, const struct model_node *source);

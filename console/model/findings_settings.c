@@ -66,7 +66,8 @@ static void findings_find_other_settings(
         else if (setting_is_secret(s))
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));
         else if (s == SETTING_DATABASES)
-            finding_advise(finding, "raise it in the configuration files; this requires a restart");
+            finding_advise(finding, "raise it in the configuration files, run slotctl backup, and "
+                                    "restart the nodes with slotctl rolling");
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
         if (setting_is_secret(s) || s == SETTING_DATABASES)

@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "common/text.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
@@ -760,12 +761,34 @@ static struct model_event lost_keys_describe(
     return loss;
 }
 
+/* Key counts needn't show this loss: a Valkey replica applies such writes to another database. */
+static bool lost_keys_find_lost_database(
+    const struct model *model, int index, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!lost_keys_has_answered(node) || node->shard < 0)
+        return false;
+    const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
+    if (seen == NULL || seen->highest_database < capacity_count_databases(node))
+        return false;
+    *loss = lost_keys_event(&node->id, model->merged_wall, true);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost the keys of database %u, unless they had been deleted: %s is now its "
+        "primary, and has no such database%s",
+        model->shards[node->shard].letter, seen->highest_database,
+        finding_node_name(model, index).text,
+        model_node_is_slotd(node) ? "" : ". They may have overwritten keys in another database");
+    return true;
+}
+
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
     if (lost_keys_is_awaited(model, index))
         return LOST_KEYS_UNDECIDED;
+    if (lost_keys_find_lost_database(model, index, loss))
+        return LOST_KEYS_LOST;
     struct lost_keys_fate fate = lost_keys_decide(model, node);
     if (fate.result != LOST_KEYS_LOST)
         return fate.result;

@@ -340,6 +340,8 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return NULL;
     if (recovery_lacks_most(model, node, other->figures.keys))
         return "lacks most of the keys that it had";
+    if (capacity_lacks_database(other, node))
+        return "lacks a database in which it had keys";
     struct model_last_seen known = recovery_last_known(node);
     if (node->last_seen.had_surplus || recovery_count_rolled_back(&known, other) > 0)
         return "lacks some of the writes that it had";

@@ -7,6 +7,7 @@
 
 #include "common/text.h"
 #include "console/client/client.h"
+#include "console/model/capacity.h"
 #include "console/model/lost_keys.h"
 #include "console/model/recovery.h"
 #include "console/operation/interrupted.h"
@@ -43,6 +44,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
         .unsaved_changes = json_integer_value(json_object_get(json, "unsaved_changes")),
         .saved_at = json_integer_value(json_object_get(json, "saved_at")),
+        .highest_database = (unsigned)json_integer_value(json_object_get(json, "highest_database")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
@@ -86,6 +88,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
         seen->saving == saving && seen->saved_at == figures->saved_at &&
         seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
         lost_keys_has_same_slots(seen, owner) &&
+        seen->highest_database == capacity_highest_database(node) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         now.average_ttl / 2 <= seen->average_ttl && seen->average_ttl / 2 <= now.average_ttl &&
@@ -96,7 +99,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I}",
+                         "s:i,s:I,s:i}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -106,7 +109,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
                    (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
                    has_surplus, "is_split", now.is_split, "is_refilled", now.is_refilled, "saving",
-                   (int)saving, "saved_at", (json_int_t)figures->saved_at)) == 0;
+                   (int)saving, "saved_at", (json_int_t)figures->saved_at, "highest_database",
+                   (int)capacity_highest_database(node))) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

@@ -38,9 +38,10 @@ static void step_database_on_tried(
     char text[300];
     if (error != NULL) {
         text_print(text, sizeof text, "%.200s%s", error,
-            reply == NULL                           ? ""
-            : strstr(error, "out of range") != NULL ? ". Restart it with a higher cluster-databases"
-                                                    : ". MIGRATE needs that command on its target");
+            reply == NULL ? ""
+            : strstr(error, "out of range") != NULL
+                ? ". It needs a higher cluster-databases; run slotctl backup before you restart it"
+                : ". MIGRATE needs that command on its target");
         slot->opened = step_current(operation)->resumed;
         slot->closed = !slot->opened;
         step_move_slot_failed(slot, node, "SELECT", text);

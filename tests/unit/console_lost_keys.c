@@ -422,6 +422,17 @@ Test(console_lost_keys, no_keys_count_as_lost_while_the_primary_waits_for_a_load
     }
 }
 
+Test(console_lost_keys, a_successor_that_lacks_a_database_has_lost_its_keys)
+{
+    struct model_event loss;
+    take_over("run_id:b\r\nredis_version:7.0.15\r\nmaster_replid2:old\r\n"
+              "second_repl_offset:101\r\ndb0:keys=5461,expires=0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+    model->nodes[fake_cluster_find(model, 7004)]->last_seen.highest_database = 3;
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "lost the keys of database 3"), "%s", loss.text);
+}
+
 /* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */
 Test(console_lost_keys, an_earlier_failover_does_not_turn_deletions_into_a_loss)
 {

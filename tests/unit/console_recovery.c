@@ -1,6 +1,7 @@
 /* What the console advises for a lost primary, by what its nodes still have. No node runs:
  * tests/console/recovery.c kills real ones. */
 #include "console/model/build.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
@@ -331,6 +332,21 @@ Test(console_recovery, an_outdated_last_copy_waits_for_a_sibling_that_is_loading
     cr_expect_not(plan_failover(
         model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER, &plan, &error));
     cr_expect_not_null(strstr(error.text, "7004 is still loading"), "%s", error.text);
+}
+
+Test(console_recovery, a_restart_for_more_databases_begins_with_a_backup)
+{
+    int source = fake_cluster_find(model, 7001);
+    fake_cluster_say(model, 7001, "db3:keys=1,expires=0\r\n");
+    fake_cluster_say(model, 7002, "redis_version:7.0.15\r\ndb0:keys=101,expires=0\r\n");
+    outage_set_replica(model, ALL, "redis_version:7.0.15\r\nmaster_link_down_since_seconds:20");
+    struct finding_text advice = capacity_advise(model, fake_cluster_find(model, 7002), source);
+    cr_expect(strstr(advice.text, "run slotctl backup") == advice.text &&
+                  strstr(advice.text, "can lose its 101 keys"),
+        "%s", advice.text);
+    advice = capacity_advise(model, fake_cluster_find(model, 7005), source);
+    cr_expect(strstr(advice.text, "first run SAVE") && strstr(advice.text, "all keys again"), "%s",
+        advice.text);
 }
 
 /* 7005 has moved to the shard of 7002, and 7004 saves nothing. */
