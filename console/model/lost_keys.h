@@ -10,7 +10,9 @@ struct model_shard_keys;
 /* Compares the keys of all shards with those that their previous primary process had. Needs the
  * sums of the shards. Logs an event for each loss. */
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
-/* Whether a shard lacks keys that will be logged as lost unless a replica takes over soon. */
+/* Whether this shard, or any shard, lacks keys that will be logged as lost unless a replica takes
+ * over soon. */
+bool lost_keys_is_in_doubt(const struct model *model, const struct model_shard *shard);
 bool lost_keys_are_in_doubt(const struct model *model);
 /* The keys that this shard is missing, but that aren't logged as lost yet. 0 if clients may have
  * deleted them. */

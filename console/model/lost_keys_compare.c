@@ -1,0 +1,535 @@
+/* Compares a shard with what an earlier run of slotctl has seen.
+ *
+ * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported
+ * if it lacks most of its keys, and its primary is a different process that shows no sign of having
+ * received them, either from a loaded file or in its replication history.
+ *
+ * While a replica has the last copy, the shard has several data sets, and any of them can be lost
+ * next. Each is saved with the node that has it, and is compared by itself. */
+#include "console/model/lost_keys.h"
+
+#include "common/text.h"
+#include "console/model/capacity.h"
+#include "console/model/format.h"
+#include "console/model/lost_keys_evidence.h"
+#include "console/model/open_slots.h"
+#include "console/model/recovery.h"
+#include <string.h>
+
+unsigned lost_keys_first_slot(const struct model_node *node)
+{
+    unsigned first = 0, last;
+    return node->slot_count > 0 && slot_set_next_range(&node->slots, &first, &last) ? first : 0;
+}
+
+unsigned lost_keys_crc_slots(const struct model_node *node)
+{
+    return crc16(node->slots.bits, sizeof node->slots.bits);
+}
+
+bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->slots == node->slot_count && seen->first_slot == lost_keys_first_slot(node) &&
+           (seen->slots_crc == 0 || seen->slots_crc == lost_keys_crc_slots(node));
+}
+
+static bool lost_keys_has_answered(const struct model_node *node)
+{
+    return finding_has_figures(node) && !node->figures.loading && node->figures.keys >= 0 &&
+           node->run_id[0] != '\0' && node_id_is_set(&node->id);
+}
+
+/* A primary that has been running since long before the replica was cut off has lost nothing. In a
+ * partition, the replica notices that only after repl-timeout. */
+static bool lost_keys_is_last_copy(const struct model *model, int replica, int primary)
+{
+    enum { SLACK_SECONDS = 120 };
+    int64_t down_for = model->nodes[replica]->figures.link_down_for;
+    const struct model_figures *figures = &model->nodes[primary]->figures;
+    return recovery_is_last_copy(model, replica) &&
+           (down_for < 0 || figures->second_offset > 0 ||
+               figures->uptime <= down_for + SLACK_SECONDS);
+}
+
+const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0)
+        return node;
+    if (!model_node_is_lost(model->nodes[primary]))
+        return lost_keys_is_last_copy(model, index, primary) ? model->nodes[primary] : node;
+    struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
+    return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
+}
+
+static bool lost_keys_stands_in(const struct model *model, int index)
+{
+    return lost_keys_find_slot_owner(model, index) != model->nodes[index];
+}
+
+/* Whether a replica was seen with writes that its primary didn't have yet when it was last seen. */
+static bool lost_keys_has_later_writes(
+    const struct model_last_seen *replica, const struct model_last_seen *primary)
+{
+    int64_t bytes = replica->offset - primary->offset;
+    return replica->keys > primary->keys || (strcmp(replica->replid, primary->replid) == 0 &&
+                                                bytes > 0 && bytes % RECOVERY_PING_BYTES != 0);
+}
+
+/* Redis and Valkey replicas report no average TTL. A wrong guess causes a warning at worst. And a
+ * replica's own SAVE doesn't put its writes into the primary's file. */
+struct model_last_seen lost_keys_summarize(const struct model *model, int index)
+{
+    enum { GUESSED_TTL_MS = 24 * 3600 * 1000 };
+    const struct model_node *node = model->nodes[index],
+                            *owner = lost_keys_find_slot_owner(model, index);
+    struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
+    if (owner == node) {
+        own.is_split = model_find_replica(model, index, lost_keys_stands_in) != MODEL_NOBODY;
+        own.is_refilled =
+            own.is_split && (recovery_started_empty(node) || node->last_seen.is_refilled);
+        return own;
+    }
+    own.is_split = !model_node_is_lost(owner) ||
+                   (node->last_seen.is_split && strcmp(node->last_seen.replid, own.replid) == 0);
+    if (own.is_split) /* the primary has other keys by now */
+        primary.average_ttl = (node->last_seen.is_replica ? node : owner)->last_seen.average_ttl;
+    if (own.average_ttl <= 0)
+        own.average_ttl = primary.average_ttl > 0 ? primary.average_ttl : GUESSED_TTL_MS;
+    if (own.unsaved_changes <= 0)
+        own.unsaved_changes = !model_node_is_lost(owner) || primary.unsaved_changes > 0 ||
+                              lost_keys_has_later_writes(&own, &primary) ||
+                              (node->last_seen.is_replica && node->last_seen.unsaved_changes > 0);
+    return own;
+}
+
+/* The latest sighting of a primary, or of a replica, with this primary's slots; NULL: there is
+ * none. */
+static const struct model_last_seen *lost_keys_find_in_role(
+    const struct model *model, const struct model_node *primary, bool as_replica)
+{
+    const struct model_last_seen *found = NULL;
+    bool had_slots = primary->last_seen.slots > 0 && !primary->last_seen.is_replica;
+    if (had_slots && !as_replica && lost_keys_has_same_slots(&primary->last_seen, primary))
+        return &primary->last_seen;
+    for (size_t i = 0; primary->slot_count > 0 && i <= model->node_count; i++) {
+        const struct model_last_seen *seen =
+            i < model->node_count ? &model->nodes[i]->last_seen : &primary->predecessor;
+        if (seen->is_replica == as_replica && lost_keys_has_same_slots(seen, primary) &&
+            (!had_slots || seen->wall > primary->last_seen.wall ||
+                (as_replica && seen->wall == primary->last_seen.wall)) &&
+            (found == NULL || seen->wall > found->wall))
+            found = seen;
+    }
+    return found;
+}
+
+/* The last sightings of the data sets in a primary's slots. Their histories differ. */
+struct lost_keys_sets {
+    const struct model_last_seen *seen[1 + MODEL_REPLICAS_MAX];
+    unsigned count;
+};
+
+/* The index of the set with this replication ID; sets->count if there is none. */
+static unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const char *replid)
+{
+    unsigned i = 0;
+    while (i < sets->count && strcmp(sets->seen[i]->replid, replid) != 0)
+        i++;
+    return i;
+}
+
+/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen
+ * on a replica. */
+static struct lost_keys_sets lost_keys_find_sets(
+    const struct model *model, const struct model_node *primary)
+{
+    const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
+                                 *replica = lost_keys_find_in_role(model, primary, true);
+    if (replica != NULL && (owner == NULL || (!owner->is_split && replica->wall >= owner->wall &&
+                                                 lost_keys_has_later_writes(replica, owner))))
+        return (struct lost_keys_sets){ { replica }, 1 };
+    struct lost_keys_sets sets = { { owner }, owner != NULL };
+    for (size_t i = 0; owner != NULL && owner->is_split && i < model->node_count; i++) {
+        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        if (!seen->is_replica || seen->wall < owner->wall ||
+            !lost_keys_has_same_slots(seen, primary))
+            continue;
+        unsigned at = lost_keys_find_history(&sets, seen->replid);
+        if (at < sets.count && lost_keys_has_later_writes(seen, sets.seen[at]))
+            sets.seen[at] = seen;
+        else if (at == sets.count && at <= MODEL_REPLICAS_MAX)
+            sets.seen[sets.count++] = seen;
+    }
+    return sets;
+}
+
+static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
+{
+    return model->merged_wall > seen->wall ? model->merged_wall - seen->wall : 0;
+}
+
+/* Whether the primary is the process that was seen, or that the replica had followed. If it has been
+ * promoted from another replication history, a full sync may have replaced the keys that were seen. */
+static bool lost_keys_is_same_process(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    bool has_same_replid = strcmp(seen->replid, figures->replid) == 0;
+    if (strcmp(seen->run_id, node->run_id) != 0)
+        return seen->is_replica && has_same_replid;
+    return has_same_replid || figures->second_offset <= 0 ||
+           strcmp(seen->replid, figures->replid2) == 0;
+}
+
+/* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
+ * and has not been a replica since, all its keys are new. A node from outside the shard may have
+ * received them in a move. */
+static int64_t lost_keys_count_left(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    bool was_in_shard =
+        seen == &node->last_seen || seen->is_replica ||
+        (seen->replid[0] != '\0' && strcmp(seen->replid, node->last_seen.replid) == 0 &&
+            strcmp(node->run_id, node->last_seen.run_id) != 0);
+    /* An empty RDB file gives a node a second ID, but no backlog of that history. */
+    bool has_no_history = node->figures.second_offset <= 0 ||
+                          node->figures.backlog_start == node->figures.second_offset;
+    bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
+                       recovery_started_empty(node) && has_no_history;
+    return is_refilled ? 0 : node->figures.keys;
+}
+
+static int64_t lost_keys_count_unexpired(
+    const struct model *model, const struct model_last_seen *seen)
+{
+    return recovery_count_unexpired(seen, lost_keys_age(model, seen));
+}
+
+/* Whether a primary lacks most of the unexpired keys that were seen, if these are more than
+ * `few`. */
+static bool lost_keys_has_shrunk(const struct model *model, const struct model_last_seen *seen,
+    const struct model_node *node, int64_t few)
+{
+    int64_t lasting = lost_keys_count_unexpired(model, seen);
+    return lost_keys_has_answered(node) && lasting > few &&
+           2 * lost_keys_count_left(seen, node) < lasting;
+}
+
+/* Whether the primary has loaded the keys that were seen. Some servers load the file of another
+ * shard, and then delete all its keys without a trace. */
+static bool lost_keys_has_loaded(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    if (model_node_deletes_strays(node) || model_node_may_hide_keys(node))
+        return figures->loaded_keys == seen->keys && figures->second_offset <= 0;
+    return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);
+}
+
+/* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */
+static bool lost_keys_has_received(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    if (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen))
+        return false;
+    return lost_keys_is_same_process(seen, node) ||
+           lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
+           lost_keys_has_loaded(model, seen, node);
+}
+
+/* Whether clients have deleted nearly all keys of some shard, which means that they flushed the
+ * cluster. Half of them may also go through expiry, or in normal use. */
+static bool lost_keys_was_flushed(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
+        if (seen != NULL && lost_keys_has_shrunk(model, seen, node, FEW) &&
+            10 * node->figures.keys < lost_keys_count_unexpired(model, seen) &&
+            lost_keys_has_received(model, seen, node))
+            return true;
+    }
+    return false;
+}
+
+/* The member of the primary's shard that has the most keys of this set, if that is at least half of
+ * them; otherwise MODEL_NOBODY. */
+static int lost_keys_find_holder(const struct model *model, const struct lost_keys_sets *sets,
+    unsigned set, const struct model_node *primary)
+{
+    const struct model_shard *shard = &model->shards[primary->shard];
+    int holder = MODEL_NOBODY;
+    int64_t least = sets->seen[set]->keys / 2;
+    for (unsigned m = 0; m < shard->member_count; m++) {
+        const struct model_node *member = model->nodes[shard->members[m]];
+        unsigned own = lost_keys_find_history(sets, member->figures.replid);
+        bool follows =
+            member == primary || (member->figures.link_up &&
+                                     strcmp(member->figures.replid, primary->figures.replid) == 0);
+        if (!follows && finding_has_figures(member) && member->figures.keys >= least &&
+            (own == set || own == sets->count)) {
+            holder = shard->members[m];
+            least = member->figures.keys + 1;
+        }
+    }
+    return holder;
+}
+
+/* Whether this is more than clients may have deleted unnoticed. */
+static bool lost_keys_are_many(const struct model_last_seen *seen, int64_t missing)
+{
+    return missing > FEW && missing > seen->keys / FEW_OF;
+}
+
+/* Whether a replica had missed many of the keys that were seen. */
+static bool lost_keys_is_outdated(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *replica)
+{
+    return lost_keys_are_many(
+               seen, lost_keys_count_unexpired(model, seen) - replica->figures.keys) &&
+           (strcmp(seen->replid, replica->figures.replid) != 0 ||
+               seen->offset >= replica->figures.offset);
+}
+
+/* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
+ * to explain that. */
+static bool lost_keys_was_behind(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
+    return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 &&
+           lost_keys_are_many(seen, missing) &&
+           recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing;
+}
+
+/* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of
+ * offsets, that takes most of the keys. */
+static bool lost_keys_are_missing(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    if (lost_keys_was_behind(model, seen, node))
+        return true;
+    return lost_keys_has_shrunk(
+               model, seen, node, lost_keys_count_left(seen, node) == 0 ? 0 : FEW) &&
+           !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
+}
+
+/* Whether the primary has continued this data set. An append-only file has no replication ID. */
+static bool lost_keys_has_continued(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return strcmp(seen->replid, node->figures.replid) == 0 ||
+           strcmp(seen->replid, node->figures.replid2) == 0 ||
+           (seen == &node->last_seen && node->figures.second_offset <= 0);
+}
+
+/* Whether the primary has continued another set, which has no data in common with this one. Its
+ * number of keys then says nothing about this set. */
+static bool lost_keys_is_displaced(
+    const struct lost_keys_sets *sets, unsigned set, const struct model_node *node)
+{
+    for (unsigned other = 0; other < sets->count; other++)
+        if ((sets->seen[set]->is_refilled || sets->seen[other]->is_refilled) && other != set &&
+            lost_keys_has_continued(sets->seen[other], node))
+            return !lost_keys_has_continued(sets->seen[set], node);
+    return false;
+}
+
+/* What has become of one data set, or of all. */
+struct lost_keys_fate {
+    enum lost_keys_result result;
+    /* For LOST_KEYS_LOST: */
+    const struct model_last_seen *seen; /* the set that the report describes */
+    int64_t keys, lost; /* how many were seen, and are missing; 0 are missing after a rollback */
+    int holder;         /* an outdated last copy with the other keys; MODEL_NOBODY: there is none */
+};
+
+static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
+    const struct lost_keys_sets *sets, unsigned set, const struct model_node *node)
+{
+    const struct model_last_seen *seen = sets->seen[set];
+    struct lost_keys_fate fate = { LOST_KEYS_LOST, seen, seen->keys, 0,
+        lost_keys_find_holder(model, sets, set, node) };
+    bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
+                           (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
+                               node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
+                           lost_keys_count_rolled_back(seen, node) > 0;
+    if (lost_keys_is_displaced(sets, set, node))
+        fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
+    else if (lost_keys_are_missing(model, seen, node))
+        fate.lost = seen->keys - lost_keys_count_left(seen, node);
+    if (fate.lost == 0 && !has_rolled_back)
+        fate.result = LOST_KEYS_NONE;
+    else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
+             recovery_waits_for_loading_replica(model, model_find_id(model, &node->id)) ||
+             (fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder)))
+        fate.result = LOST_KEYS_MISSING;
+    else if (fate.holder == MODEL_NOBODY)
+        return fate;
+    else if (lost_keys_is_outdated(model, seen, model->nodes[fate.holder]))
+        fate.lost = seen->keys - model->nodes[fate.holder]->figures.keys;
+    else
+        fate.result = LOST_KEYS_ON_REPLICA;
+    return fate;
+}
+
+/* The losses of all sets make one report, so it waits until all are decided. */
+static struct lost_keys_fate lost_keys_decide(
+    const struct model *model, const struct model_node *node)
+{
+    struct lost_keys_fate all = { lost_keys_has_answered(node) ? LOST_KEYS_NONE
+                                                               : LOST_KEYS_UNDECIDED };
+    if (all.result == LOST_KEYS_UNDECIDED || node->shard < 0)
+        return all;
+    struct lost_keys_sets sets = lost_keys_find_sets(model, node);
+    struct lost_keys_fate refill = { LOST_KEYS_NONE };
+    for (unsigned i = 0; i < sets.count; i++) {
+        struct lost_keys_fate fate = lost_keys_decide_set(model, &sets, i, node);
+        if (fate.result == LOST_KEYS_MISSING)
+            return fate;
+        if (fate.result == LOST_KEYS_LOST && fate.seen->is_refilled)
+            refill = fate;
+        else if (fate.result > all.result || (fate.result == all.result && fate.lost > all.lost))
+            all = fate;
+    }
+    if (refill.result != LOST_KEYS_LOST)
+        return all;
+    /* The other data sets may overlap each other, but not the refill, so its counts are added. */
+    if (all.result == LOST_KEYS_LOST) {
+        refill.keys += all.keys;
+        refill.lost += all.lost;
+    }
+    return refill;
+}
+
+/* Whether some of the node's keys may be on the target of an open slot. */
+static bool lost_keys_may_have_moved(const struct model *model, const struct model_node *node)
+{
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        if (slot_set_has(&node->slots, s) && open_slots_has(model, s))
+            return true;
+    return false;
+}
+
+/* Whether what was seen of a node without slots is still needed for comparison with a primary. */
+static bool lost_keys_is_awaited(const struct model *model, int index)
+{
+    const struct model_node *former = model->nodes[index];
+    if (former->last_seen.is_replica && lost_keys_stands_in(model, index))
+        return false; /* it still has the keys */
+    for (size_t i = 0;
+         former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++) {
+        struct lost_keys_sets sets = lost_keys_find_sets(model, model->nodes[i]);
+        for (unsigned set = 0; set < sets.count; set++)
+            if (sets.seen[set] == &former->last_seen)
+                return lost_keys_must_wait(lost_keys_decide(model, model->nodes[i]).result);
+    }
+    return false;
+}
+
+/* The end of a report, after the name of the primary. */
+static struct finding_text lost_keys_describe_cause(
+    const struct model *model, const struct model_node *node, const struct lost_keys_fate *fate)
+{
+    const struct model_last_seen *seen = fate->seen;
+    struct finding_text text = { "was restarted without them, and no replica that answers still "
+                                 "has them" };
+    struct format age, keys;
+    int64_t unseen = lost_keys_age(model, seen), uptime = node->figures.uptime * 1000;
+    bool restarted = seen == &node->last_seen || (seen->is_replica && uptime <= unseen);
+    /* A successor that has started in the meantime may have had the keys when it took over. */
+    const char *cause = restarted          ? "was restarted"
+                        : uptime <= unseen ? "took over or was restarted"
+                                           : "took over";
+    unseen -= restarted ? uptime : 0;
+    if (fate->holder != MODEL_NOBODY)
+        text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
+            cause, finding_node_name(model, fate->holder).text,
+            format_keys(&keys, model->nodes[fate->holder]->figures.keys));
+    else if (!lost_keys_was_last_copy(seen, node))
+        text_print(text.text, sizeof text.text,
+            "%s without them within %s after they were last seen", cause,
+            format_duration(&age, unseen > 1000 ? unseen : 1000));
+    return text;
+}
+
+/* A shard that has come back empty is a problem, even though clients could have emptied it just
+ * before. Any other loss is one only if offsets prove it. */
+static struct model_event lost_keys_describe(
+    const struct model *model, int index, const struct lost_keys_fate *fate)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *seen = fate->seen;
+    int64_t left = fate->keys - fate->lost;
+    bool may_have_moved = lost_keys_may_have_moved(model, node) && left > 0;
+    bool may_have_expired = /* their TTL may be a guess, see lost_keys_summarize */
+        seen->is_replica && 2 * left >= seen->keys - seen->expires;
+    /* Its history ends too early. Clients may still have caused a smaller difference. */
+    bool certain = !may_have_moved && !may_have_expired && fate->holder == MODEL_NOBODY &&
+                   lost_keys_shared_offset(seen, node) >= 0 &&
+                   lost_keys_has_shrunk(model, seen, node, 0);
+    /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
+    bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
+                           seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
+                           node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
+    bool may_be_restored = node->figures.keys >= fate->lost && left == 0;
+    bool is_emptied =
+        left == 0 && !may_have_loaded && !may_be_restored && seen->keys > seen->expires;
+    const char *doubt = may_have_loaded   ? ", unless they were loaded from an append-only file"
+                        : may_have_moved  ? ", unless they had been migrated or deleted"
+                        : may_be_restored ? ", unless they have been restored since"
+                                          : ", unless they had expired or been deleted";
+    struct format lost, keys;
+    struct model_event loss = lost_keys_event(&node->id, model->merged_wall, certain || is_emptied);
+    text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s",
+        model->shards[node->shard].letter, format_count(&lost, fate->lost),
+        format_keys(&keys, fate->keys), certain ? "" : doubt, finding_node_name(model, index).text,
+        lost_keys_describe_cause(model, node, fate).text);
+    return loss;
+}
+
+/* Key counts needn't show this loss: a Valkey replica applies such writes to another database. */
+static bool lost_keys_find_lost_database(
+    const struct model *model, int index, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!lost_keys_has_answered(node) || node->shard < 0)
+        return false;
+    const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
+    if (seen == NULL || seen->highest_database < capacity_count_databases(node))
+        return false;
+    *loss = lost_keys_event(&node->id, model->merged_wall, true);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost the keys of database %u, unless they had been deleted: %s is now its "
+        "primary, and has no such database%s",
+        model->shards[node->shard].letter, seen->highest_database,
+        finding_node_name(model, index).text,
+        model_node_is_slotd(node) ? "" : ". They may have overwritten keys in another database");
+    return true;
+}
+
+enum lost_keys_result lost_keys_compare(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    if (lost_keys_is_awaited(model, index))
+        return LOST_KEYS_UNDECIDED;
+    if (lost_keys_find_lost_database(model, index, loss))
+        return LOST_KEYS_LOST;
+    struct lost_keys_fate fate = lost_keys_decide(model, node);
+    if (fate.result != LOST_KEYS_LOST)
+        return fate.result;
+    char shard[16];
+    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
+    for (unsigned i = 0; i < known_count; i++)
+        if (known[i].wall > fate.seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
+            return LOST_KEYS_NONE;
+    if (fate.lost == 0)
+        return lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)
+                   ? LOST_KEYS_LOST
+                   : LOST_KEYS_NONE;
+    *loss = lost_keys_describe(model, index, &fate);
+    return LOST_KEYS_LOST;
+}

@@ -1,0 +1,55 @@
+#include "console/model/lost_keys_evidence.h"
+
+#include "common/text.h"
+#include "console/model/format.h"
+#include "console/model/lost_keys.h"
+#include "console/model/recovery.h"
+#include <string.h>
+
+bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->is_replica && node->last_seen.slots > 0 && !node->last_seen.is_replica &&
+           strcmp(node->last_seen.run_id, node->run_id) == 0;
+}
+
+/* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
+ * growing through failovers and restarts, except for restarts from an append-only file or without
+ * a replication backlog. */
+int64_t lost_keys_count_rolled_back(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    struct model_last_seen related = *seen;
+    if (node->figures.aof == MODEL_AOF_OFF && seen->saving != MODEL_SAVES_AOF)
+        memcpy(related.replid, node->figures.replid2, sizeof related.replid);
+    return recovery_count_rolled_back(&related, node);
+}
+
+bool lost_keys_find_rollback(const struct model *model, int primary,
+    const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[primary];
+    int64_t bytes = lost_keys_count_rolled_back(seen, node);
+    struct format size;
+    if (bytes == 0)
+        return false;
+    /* A replica doesn't know whether its primary had unsaved changes, and a last copy may have been
+     * restored. */
+    bool certain = !lost_keys_was_last_copy(seen, node) &&
+                   recovery_count_rolled_back(seen, node) > 0 &&
+                   !(seen->is_replica && (bytes % RECOVERY_PING_BYTES == 0 || seen->expires > 0));
+    *loss = lost_keys_event(&node->id, wall, certain);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s %s lost at least %s of writes: %s was restarted with an older RDB file",
+        model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
+        finding_node_name(model, primary).text);
+    return true;
+}
+
+int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    return seen->offset > 0 && figures->second_offset > 0 &&
+                   strcmp(figures->replid2, seen->replid) == 0
+               ? figures->second_offset - 1
+               : -1;
+}

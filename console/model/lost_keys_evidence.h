@@ -1,0 +1,24 @@
+/* What replication IDs and offsets say about lost writes. For lost_keys.c and lost_keys_compare.c. */
+#ifndef CONSOLE_MODEL_LOST_KEYS_EVIDENCE_H
+#define CONSOLE_MODEL_LOST_KEYS_EVIDENCE_H
+
+#include "console/model/model.h"
+
+enum {
+    FEW = 10,    /* this many keys may have been deleted between two polls */
+    FEW_OF = 20, /* or one key in this many, if that is more */
+};
+
+/* Whether a replica was seen with the last copy, when this primary had already restarted. */
+bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct model_node *node);
+/* The bytes of writes that were seen, and that the node lacks. */
+int64_t lost_keys_count_rolled_back(
+    const struct model_last_seen *seen, const struct model_node *node);
+/* Sets *loss if a primary has restarted with an older RDB file. The number of keys may be the
+ * same, as with streams. */
+bool lost_keys_find_rollback(const struct model *model, int primary,
+    const struct model_last_seen *seen, int64_t wall, struct model_event *loss);
+/* The offset up to which the node has the replication history that was seen; -1: not known. */
+int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct model_node *node);
+
+#endif
