@@ -77,8 +77,8 @@ struct cluster_replication {
      * some of its data. 0: there is no such snapshot. */
     uint64_t snapshot_offset;
     bool primary_may_have_restarted; /* since it sent that snapshot */
-    /* A primary that has just started: where its files end in the replication stream, but at least
-     * 1. 0: it has loaded none, or they record no offset. */
+    /* A primary that has just started: its files have the data of any snapshot with at most this
+     * snapshot_offset. 0: it has loaded none, or that isn't known. */
     uint64_t loaded_offset;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;

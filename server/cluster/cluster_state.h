@@ -31,6 +31,7 @@ struct cluster {
     struct slot_moves slot_moves;
     struct blacklist blacklist;
     struct election election;
+    bool has_loading_sibling; /* it will take over with more data (election.c) */
     struct manual_failover manual_failover;
     struct health health;
     struct lease lease;

@@ -136,6 +136,7 @@ struct cluster_view *cluster_view_create(
     if (node_is_primary(cluster->myself))
         view->leftovers = cluster->slots.leftovers;
     view->awaits_successor = node_role_awaits_successor(cluster);
+    view->has_loading_sibling = cluster->has_loading_sibling;
     view->ok = cluster->health.ok;
     view->starting = cluster->health.starting;
     view->allow_reads_when_down = cluster->config.allow_reads_when_down;

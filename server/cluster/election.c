@@ -295,6 +295,22 @@ static struct election_rivals election_find_rivals(
     return rivals;
 }
 
+static bool election_is_loading(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->is_loading && cluster->now - node->candidate_time < ASKING;
+}
+
+static void election_note_loading_siblings(struct cluster *cluster)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    bool found = false;
+    for (size_t i = 0; primary != NULL && i < cluster->nodes.count; i++)
+        found |= cluster->nodes.items[i]->primary == primary &&
+                 election_is_loading(cluster, cluster->nodes.items[i]);
+    cluster->revision += found != cluster->has_loading_sibling;
+    cluster->has_loading_sibling = found;
+}
+
 /* When the best sibling stops asking, the others take their turns in order. */
 static bool election_yields(struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -307,11 +323,12 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     if (rivals.asking == NULL)
         return wait->until != 0 &&
                cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;
-    bool is_loading =
-        rivals.asking->is_loading && cluster->now - rivals.asking->candidate_time < ASKING;
-    if (wait->since == 0 || wait->since < cluster->health.minority_time || is_loading)
+    if (wait->since == 0 || wait->since < cluster->health.minority_time)
         wait->since = cluster->now;
-    if (cluster->now - wait->since > rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
+    if (election_is_loading(cluster, rivals.asking))
+        wait->loaded = cluster->now;
+    if (cluster->now - MAX(wait->since, wait->loaded) >
+        rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
         return false;
     wait->until = cluster->now;
     wait->excused = rivals.asked_time > wait->since ? cluster->now - wait->since : 0;
@@ -431,6 +448,7 @@ void election_check(struct cluster *cluster)
     struct cluster_replication replication = { 0 };
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
+    election_note_loading_siblings(cluster);
     election->snapshot_offset = 0;
     if (replication.snapshot_offset > 0) {
         election_await_snapshot(cluster, &replication);

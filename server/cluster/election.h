@@ -9,6 +9,7 @@ struct cluster;
 /* For siblings of a better rank that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
     int64_t since, until;
+    int64_t loaded; /* when one of them was last loading a snapshot */
     /* The ms that don't count toward the age of this node's data: the whole wait, if a sibling has
      * asked a majority in vain. Otherwise the sibling's data would expire before this node's. */
     int64_t excused;

@@ -4,6 +4,7 @@
  * and keeps up. This file also decides which files are read, and when; data_set.c reads them. */
 #include "server/persistence/persistence.h"
 
+#include "common/number.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
@@ -207,6 +208,20 @@ static glob_t persistence_find_copies(const char *end)
     return copies;
 }
 
+/* The name is the last in the order of all copies, even if the clock has been set back, or the
+ * previous copy is from the same millisecond. */
+static void persistence_name_new_copy(char name[PERSISTENCE_NAME_MAX])
+{
+    glob_t copies = persistence_find_copies("*[0-9]");
+    int64_t unix_ms = clock_unix_ms(), taken;
+    for (size_t i = 0; i < copies.gl_pathc; i++)
+        if (number_parse(bytes_of(strrchr(copies.gl_pathv[i], '-') + 1), &taken) &&
+            taken >= unix_ms && taken < INT64_MAX)
+            unix_ms = taken + 1;
+    globfree(&copies);
+    persistence_name_copy(name, unix_ms);
+}
+
 static off_t persistence_file_size(const char *path)
 {
     struct stat status;
@@ -271,7 +286,7 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
 
 bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX])
 {
-    persistence_name_copy(name, clock_unix_ms());
+    persistence_name_new_copy(name);
     if (rename(path, name) != 0)
         return false;
     persistence_remove_old_copies(name);
@@ -406,7 +421,7 @@ static void persistence_copy_ended(void *context, const struct error *error)
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)
 {
     struct copy copy = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, .error = error };
-    persistence_name_copy(name, clock_unix_ms());
+    persistence_name_new_copy(name);
     snapshotter_request(
         snapshotter, snapshot_file_create(&(struct snapshot_file_options){
                          .path = name, .done = persistence_copy_ended, .context = &copy }));

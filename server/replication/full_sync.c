@@ -54,6 +54,7 @@ struct transfer {
     int64_t received;
     struct buffer head; /* the first RDB_HEADER_LEN bytes */
     bool is_unreadable; /* this server can't read such a snapshot */
+    bool lacks_space;   /* the file could not be written */
     struct error *error;
 };
 
@@ -99,6 +100,7 @@ static bool full_sync_write(struct transfer *transfer, size_t len)
         ssize_t written = write(transfer->file, input->data + done, len - done);
         if (written < 0 && errno == EINTR)
             continue;
+        transfer->lacks_space = written < 0;
         if (written < 0)
             return error_set(transfer->error, "cannot write %s: %s", path, strerror(errno));
         done += (size_t)written;
@@ -158,7 +160,7 @@ static bool full_sync_receive(struct transfer *transfer)
 }
 
 static enum full_sync_result full_sync_receive_file(
-    struct primary_socket *socket, struct error *error)
+    struct primary_socket *socket, bool *lacks_space, struct error *error)
 {
     struct transfer transfer = { .socket = socket, .error = error };
     transfer.file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
@@ -171,6 +173,7 @@ static enum full_sync_result full_sync_receive_file(
     bool ok = full_sync_receive(&transfer);
     close(transfer.file);
     buffer_free(&transfer.head);
+    *lacks_space = transfer.lacks_space;
     if (!ok)
         return transfer.is_unreadable ? FULL_SYNC_UNREADABLE : FULL_SYNC_BROKEN;
     log_write(LOG_NOTICE, "Received %lld bytes of data from the primary in %.3f seconds",
@@ -287,7 +290,7 @@ static void full_sync_report_unloaded(void)
         unloaded_path);
 }
 
-/* Makes room for the next snapshot, which begins at `position`. The kept one is deleted only if the
+/* Makes room for a newer snapshot, which is at `position`. The kept one is deleted only if the
  * primary still has all its writes. */
 static void full_sync_retire_unloaded(const struct stream_position *position)
 {
@@ -401,14 +404,17 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     int *database, struct error *error)
 {
     atomic_store(&has_reconnected, false);
-    full_sync_retire_unloaded(position);
-    enum full_sync_result result = full_sync_receive_file(socket, error);
+    bool lacks_space = false;
+    enum full_sync_result result = full_sync_receive_file(socket, &lacks_space, error);
     full_sync_set_loading(&socket->transport);
+    if (result == FULL_SYNC_DONE || lacks_space)
+        full_sync_retire_unloaded(position);
     if (result == FULL_SYNC_DONE) {
         bool is_linked = link(path, unloaded_path) == 0;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
-        if (is_linked && result != FULL_SYNC_DONE && is_last_attempt)
+        if (is_linked &&
+            (result == FULL_SYNC_UNLOADED || (result != FULL_SYNC_DONE && is_last_attempt)))
             full_sync_report_unloaded();
         else if (is_linked)
             unlink(unloaded_path);

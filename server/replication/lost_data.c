@@ -196,7 +196,10 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     enum lack lack = lost_data_compare(question, offset - 1);
     if (is_present || is_past)
         return lack;
-    bool is_older = offset > 0 ? lack == LACK_YES : lost_data_is_clearly_less(answer->keys);
+    /* The offset stands still while a primary has no backlog, so an older file can have this one. */
+    bool is_older =
+        (offset > 0 && lack == LACK_YES) ||
+        (offset - 1 <= question->have->offset && lost_data_is_clearly_less(answer->keys));
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 

@@ -33,11 +33,13 @@ static int64_t primary_check_take_over_ms(void)
 }
 
 /* Whether the replica has waited long enough to take the primary's place. While there is no
- * majority, it could not have been elected. */
+ * majority, or a sibling with more data is loading, it could not have been elected. */
 static bool primary_check_has_waited(struct primary_link *link, int64_t now)
 {
-    if (condition_all() & CONDITION_CLUSTER_DOWN)
+    const struct cluster_view *view = current_view_hold();
+    if (condition_all() & CONDITION_CLUSTER_DOWN || view->has_loading_sibling)
         link->doubted_ms = now;
+    current_view_release(view);
     return now - link->doubted_ms >= primary_check_take_over_ms();
 }
 

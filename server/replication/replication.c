@@ -83,15 +83,17 @@ static uint64_t replication_find_snapshot_offset(void)
     return offset > LOST_DATA_CONTROL_BYTES ? (uint64_t)(offset - LOST_DATA_CONTROL_BYTES) : 1;
 }
 
+/* Without an append-only file, the offset stands still while a primary has no backlog. So an RDB
+ * file is known to have all writes of a snapshot only if its offset is higher. */
 static uint64_t replication_find_loaded_offset(void)
 {
     struct node_id provisional = data_set_provisional();
-    int64_t offset = data_set_aof_offset();
-    if (offset < 0)
-        offset = journal_history(journal).second_offset - 1;
-    if (offset < 0 || node_id_is_set(&provisional))
+    int64_t aof = data_set_aof_offset(), rdb = journal_history(journal).second_offset - 1;
+    if (node_id_is_set(&provisional))
         return 0;
-    return offset > 0 ? (uint64_t)offset : 1;
+    if (aof >= 0)
+        return aof > 0 ? (uint64_t)aof : 1;
+    return rdb > LOST_DATA_CONTROL_BYTES ? (uint64_t)(rdb - LOST_DATA_CONTROL_BYTES - 1) : 0;
 }
 
 struct cluster_replication replication_for_cluster(void)

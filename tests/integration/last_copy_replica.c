@@ -370,6 +370,23 @@ Test(last_copy_replica, replica_that_stops_while_it_saves_a_copy_keeps_the_snaps
     cr_expect_eq(node_info_number(replica, "last_copy_keys"), 1);
 }
 
+Test(last_copy_replica, snapshot_that_fails_to_load_is_kept_and_displaces_no_copy, LONG_TEST)
+{
+    struct node *primary = node_start("%srdbcompression no\n", long_timeout),
+                *replica = node_start("databases 2\n");
+    const char *future = node_path(replica, "dump.rdb.replaced-9000000000000");
+    file_write(future, "x", 1);
+    node_expect(primary, "*", "SETRANGE large 17000000 x"); /* the check ends after this key */
+    node_expect(primary, "OK", "SELECT 3");
+    node_expect(primary, "OK", "SET other 1");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_log_has(replica, "This replica has no data now"));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_gt(file_size(node_path(replica, "dump.rdb.replaced-9000000000001")), 17000000);
+}
+
 Test(last_copy_replica, promotion_is_confirmed_only_when_the_snapshot_is_loaded, LONG_TEST)
 {
     struct node *primary =
@@ -426,12 +443,31 @@ Test(last_copy_replica, primary_with_all_its_data_does_not_wait_for_a_loading_re
     struct cluster *cluster = start_with_cut_off_replica();
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     begin_slow_load(replica);
+    cluster_fill(cluster, "{06S}", KEYS); /* the file has a higher offset than the snapshot */
     node_expect(primary, "OK", "SAVE");
     node_kill(primary);
     node_restart(primary);
     wait_until(20000, strcmp(node_text(primary, "EXISTS {06S}0"), "1") == 0);
     cr_expect(node_info_is(replica, "loading", "1"));
     node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+}
+
+/* Without a backlog, the writes after the save don't advance the offset. */
+Test(last_copy_replica, primary_with_an_old_file_at_the_same_offset_is_replaced, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%srepl-backlog-ttl 1\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET {06S}first 1");
+    disconnect_replica(replica, primary);
+    node_expect(primary, "OK", "SAVE");
+    wait_until(20000, node_info_is(primary, "repl_backlog_active", "0"));
+    cluster_fill(cluster, "{06S}", KEYS);
+    begin_slow_load(replica);
+    node_kill(primary);
+    node_restart(primary);
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS + 1);
 }
 
 Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_snapshot, LONG_TEST)
