@@ -287,6 +287,7 @@ static void findings_find_not_served(
             continue;
         bool alone = model_node_is_lost(node) && node->health != MODEL_HIDDEN &&
                      model_best_replica(model, node) == MODEL_NOBODY &&
+                     model_find_loading_replica(model, i) == MODEL_NOBODY &&
                      recovery_find_successor(model, i) == MODEL_NOBODY;
         struct finding *finding = finding_add(findings, row, model, i, "%s %s not served: %s %s%s",
             format_slots(&node->slots).text, format_slots_are(&node->slots),

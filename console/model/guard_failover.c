@@ -152,9 +152,7 @@ bool guard_check_other_members(
             "may have some. To take over anyway, add --accept-loss",
             finding_node_name(model, replica).text, finding_node_name(model, primary).text);
     int loading = model_find_loading_replica(model, primary);
-    if (loading != MODEL_NOBODY &&
-        (may_be_ahead || (model_node_is_lost(model->nodes[primary]) &&
-                             recovery_find(model, primary, replica).copy != RECOVERY_FULL_COPY)))
+    if (loading != MODEL_NOBODY && (may_be_ahead || model_node_is_lost(model->nodes[primary])))
         return error_set(error,
             "%s is still loading its data, and may have more than %s. Wait until it has finished, "
             "and run slotctl check. To take over anyway, add --accept-loss",
@@ -239,7 +237,8 @@ bool guard_check_take_over(
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
     /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
     if (recovery.lost_has_more && !request->accepts_loss &&
-        model_node_is_lost(model->nodes[primary]))
+        model_node_is_lost(model->nodes[primary]) &&
+        model_find_loading_replica(model, primary) == MODEL_NOBODY)
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.can_be_elected ? "force" : "takeover");

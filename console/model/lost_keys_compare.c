@@ -490,24 +490,23 @@ static struct model_event lost_keys_describe(
     return loss;
 }
 
-/* Key counts needn't show this loss: a Valkey replica applies such writes to another database. */
-static bool lost_keys_find_lost_database(
-    const struct model *model, int index, struct model_event *loss)
+/* The database in which keys were seen, if the primary doesn't have it; otherwise 0. Key counts
+ * needn't show that loss: a Valkey replica applies such writes to another database. */
+static unsigned lost_keys_find_lost_database(
+    const struct model *model, const struct model_node *node)
 {
-    const struct model_node *node = model->nodes[index];
-    if (!lost_keys_has_answered(node) || node->shard < 0)
-        return false;
-    const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
-    if (seen == NULL || seen->highest_database < capacity_count_databases(node))
-        return false;
-    *loss = lost_keys_event(&node->id, model->merged_wall, true);
-    text_print(loss->text, sizeof loss->text,
-        "shard %s has lost the keys of database %u, unless they had been deleted: %s is now its "
-        "primary, and has no such database%s",
-        model->shards[node->shard].letter, seen->highest_database,
-        finding_node_name(model, index).text,
-        model_node_is_slotd(node) ? "" : ". They may have overwritten keys in another database");
-    return true;
+    const struct model_last_seen *seen =
+        node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
+    return seen != NULL && seen->highest_database >= capacity_count_databases(node)
+               ? seen->highest_database
+               : 0;
+}
+
+static const char *lost_keys_describe_overwriting(const struct model_node *node)
+{
+    return model_node_is_slotd(node) || node->figures.keys == 0
+               ? ""
+               : ". Keys of that database may have overwritten those of another";
 }
 
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
@@ -516,9 +515,21 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_node *node = model->nodes[index];
     if (lost_keys_is_awaited(model, index))
         return LOST_KEYS_UNDECIDED;
-    if (lost_keys_find_lost_database(model, index, loss))
-        return LOST_KEYS_LOST;
     struct lost_keys_fate fate = lost_keys_decide(model, node);
+    unsigned database = lost_keys_find_lost_database(model, node);
+    if (fate.result == LOST_KEYS_NONE && database > 0) {
+        if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
+            recovery_find_last_copy(model, index) != MODEL_NOBODY)
+            return LOST_KEYS_MISSING;
+        *loss = lost_keys_event(&node->id, model->merged_wall, true);
+        text_print(loss->text, sizeof loss->text,
+            "shard %s has lost the keys of database %u, unless they had been deleted: its primary "
+            "%s "
+            "has no such database%s",
+            model->shards[node->shard].letter, database, finding_node_name(model, index).text,
+            lost_keys_describe_overwriting(node));
+        return LOST_KEYS_LOST;
+    }
     if (fate.result != LOST_KEYS_LOST)
         return fate.result;
     char shard[16];
@@ -531,5 +542,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
                    ? LOST_KEYS_LOST
                    : LOST_KEYS_NONE;
     *loss = lost_keys_describe(model, index, &fate);
+    size_t len = strlen(loss->text);
+    if (database > 0)
+        text_print(loss->text + len, sizeof loss->text - len, ". It has no database %u%s", database,
+            lost_keys_describe_overwriting(node));
     return LOST_KEYS_LOST;
 }

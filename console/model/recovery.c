@@ -241,6 +241,17 @@ static bool recovery_is_disconnected_early(
                                             takeover_lost_for(model, primary) + RECOVERY_SLACK_MS;
 }
 
+/* A node that is loading reports no offset, but its keys so far may already show that it has more. */
+static bool recovery_has_larger_sibling(
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
+{
+    int loading = model_find_loading_replica(model, model_find_id(model, &primary->id));
+    const struct model_figures *its =
+        loading != MODEL_NOBODY ? &model->nodes[loading]->figures : NULL;
+    return its != NULL && model_node_is_lost(primary) &&
+           its->keys - its->expires > replica->figures.keys;
+}
+
 /* A replica deletes its keys before it loads those of its primary, and the load may fail. So an
  * empty replica counts as a copy only if it was connected to the end, which means that the shard is
  * empty. A shard without slots has nothing but its keys for a replica to take over. */
@@ -262,7 +273,8 @@ static enum recovery_copy recovery_copy_of(
                      ? model_missing_between(&primary->figures, figures) > 0
                      : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
                            recovery_was_incomplete(&primary->last_seen, &own);
-    lacks |= recovery_is_behind(model, primary, replica);
+    lacks |= recovery_is_behind(model, primary, replica) ||
+             recovery_has_larger_sibling(model, primary, replica);
     lacks |= figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
              strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;

@@ -22,12 +22,15 @@ bool plan_repair_failover(const struct repair *repair)
     if (majority_endangers_others(model, primary, repair->accepted.slots, repair->error))
         return false;
     struct recovery recovery = recovery_find(model, primary, replica);
-    text_print(why, sizeof why, "%s%s%s%s%s: %s",
+    text_print(why, sizeof why, "%s%s%s%s%s",
         recovery.strays > 0 ? recovery_describe_strays(model, &recovery).text : "",
         recovery.strays > 0 ? "; " : "",
         recovery.drops_keys ? capacity_advise_on_promotion(model, replica).text : "",
-        recovery.drops_keys ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
-        recovery_describe_alternative(model, primary, &recovery).text);
+        recovery.drops_keys ? "; " : "", recovery_describe_loss(model, primary, &recovery).text);
+    struct finding_text alternative = recovery_describe_alternative(model, primary, &recovery);
+    size_t len = strlen(why), room = sizeof why - len;
+    text_print(why + len, room, ": %s",
+        strlen(alternative.text) + strlen(": ") < room ? alternative.text : "see slotctl check");
     if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
         return false;
     int rival = majority_find_cut_off_replica(model, primary);

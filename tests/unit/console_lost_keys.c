@@ -431,6 +431,12 @@ Test(console_lost_keys, a_successor_that_lacks_a_database_has_lost_its_keys)
     model->nodes[fake_cluster_find(model, 7004)]->last_seen.highest_database = 3;
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect_not_null(strstr(loss.text, "lost the keys of database 3"), "%s", loss.text);
+    come_back("run_id:b\r\nredis_version:7.0.15")->last_seen.highest_database = 3;
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect(strstr(loss.text, "5,461 of 5,461 keys") && strstr(loss.text, "no database 3"), "%s",
+        loss.text);
+    outage_set_replica(model, ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    cr_expect_neq(compare(&loss), LOST_KEYS_LOST, "the replica still has all keys");
 }
 
 /* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */

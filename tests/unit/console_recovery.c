@@ -318,6 +318,22 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
     cr_expect_not_null(strstr(error.text, "7005 is loading"), "%s", error.text);
 }
 
+Test(console_recovery, a_replica_is_outdated_if_a_sibling_has_already_loaded_more_keys)
+{
+    struct plan plan;
+    struct error error;
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    outage_set_replica(model, ALL, "master_link_down_since_seconds:0");
+    fake_cluster_kill(model, 7001);
+    fake_cluster_say(model, 7004, "role:slave\r\nloading:1\r\ndb0:keys=10,expires=0\r\n");
+    fake_cluster_update(model);
+    cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_FULL_COPY);
+    cr_expect_not(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "7004 is still loading"), "%s", error.text);
+    fake_cluster_say(model, 7004, "role:slave\r\nloading:1\r\ndb0:keys=9000,expires=0\r\n");
+    cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_OLD_COPY);
+}
+
 Test(console_recovery, an_outdated_last_copy_waits_for_a_sibling_that_is_loading)
 {
     struct plan plan;
