@@ -106,6 +106,8 @@ void journal_backlog_start(struct journal *journal);
 /* Frees the backlog (repl-backlog-ttl). Also sets a new replication ID, without a second one: the
  * stream may pause from now on, so the old ID and an offset do not identify data any more. */
 void journal_backlog_stop(struct journal *journal);
+/* Advances the offset, unless a reader or the backlog is counting the writes. */
+void journal_skip(struct journal *journal, int64_t bytes);
 void journal_backlog_resize(struct journal *journal, size_t size); /* shrinks at once */
 struct journal_backlog journal_backlog(const struct journal *journal);
 

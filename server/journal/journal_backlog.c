@@ -172,6 +172,14 @@ void journal_backlog_stop(struct journal *journal)
     blocks_trim_all(journal);
 }
 
+void journal_skip(struct journal *journal, int64_t bytes)
+{
+    journal_lock(journal);
+    if (journal->chain == NULL)
+        atomic_fetch_add_explicit(&journal->state.offset, bytes, memory_order_release);
+    journal_unlock(journal);
+}
+
 void journal_backlog_resize(struct journal *journal, size_t size)
 {
     journal_lock(journal);

@@ -79,7 +79,7 @@ struct data_set_figures data_set_last_read(void)
 /* ---- Whose data this is ---- */
 
 #define WHILE_SERVING INT64_MAX
-static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms;
+static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms, contact_ms;
 
 /* What the last RDB file says; used only by the loading thread. */
 static struct {
@@ -87,7 +87,7 @@ static struct {
     bool names_shard, has_offset;
     struct node_id provisional, origin;
     struct data_set_stream stream;
-    int64_t offset;
+    int64_t offset, contact_ms;
 } last_file;
 
 int64_t data_set_synced_offset(void)
@@ -110,6 +110,16 @@ void data_set_set_foreign(bool foreign)
 int64_t data_set_current_ms(void)
 {
     return atomic_load(&current_ms);
+}
+
+int64_t data_set_contact_ms(void)
+{
+    return atomic_load(&current_ms) == WHILE_SERVING ? 0 : atomic_load(&contact_ms);
+}
+
+void data_set_set_contact_ms(int64_t unix_ms)
+{
+    atomic_store(&contact_ms, unix_ms);
 }
 
 struct node_id data_set_provisional(void)
@@ -279,7 +289,8 @@ struct node_id data_set_named_provisional(void)
 /* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, int64_t modified_ms)
 {
-    atomic_store(&current_ms, modified_ms);
+    bool was_cut_off = last_file.contact_ms > 0 && last_file.contact_ms < modified_ms;
+    atomic_store(&current_ms, was_cut_off ? last_file.contact_ms : modified_ms);
     data_set_set_provisional(&last_file.provisional, last_file.origin);
     data_set_set_synced_offset(data_set_is_of_my_shard() ? last_file.offset + more : -1);
 }
@@ -331,6 +342,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
         memcpy(last_file.shard, value.data, value.len);
     } else if (bytes_is(name, "slotd-provisional")) {
         node_id_parse(value, &last_file.provisional);
+    } else if (bytes_is(name, "slotd-contact")) {
+        number_parse(value, &last_file.contact_ms);
     } else if (bytes_is(name, "slotd-origin")) {
         node_id_parse(value, &last_file.origin);
     }
@@ -497,6 +510,8 @@ static void data_set_note_aof_origin(const struct aof_load_result *result)
     } else if (last_file.stream.id[0] != '\0') {
         end = 0; /* the SELECT at the start of an increment is not from the stream */
     }
+    if (result->last_write > 0)
+        last_file.contact_ms = 0;
     data_set_note_origin(end, result->modified_ms);
     data_set_set_aof_stream(last_file.stream);
     atomic_store(&aof_last_write, last_file.offset + result->last_write);

@@ -346,8 +346,9 @@ bool persistence_load(bool is_replica, struct error *error)
     if (!ok)
         persistence_log_recovery();
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
-    int64_t offset = data_set_count_keys() > 0 ? data_set_synced_offset() : data_set_aof_offset();
-    if (ok && has_aof && offset > journal_offset(journal))
+    int64_t offset =
+        data_set_count_keys() > 0 || !has_aof ? data_set_synced_offset() : data_set_aof_offset();
+    if (ok && (has_aof || !journal_backlog(journal).active) && offset > journal_offset(journal))
         journal_restart(journal, NULL, offset);
     atomic_store(&loaded_ms, clock_monotonic_ms());
     bool is_foreign = data_set_count_keys() > 0 && data_set_synced_offset() < 0;
@@ -565,6 +566,8 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     /* Without a backlog the offset does not advance, and identifies no state of the data. */
     preamble->repl_id = journal_backlog(journal).active ? history.id : NULL;
     preamble->repl_offset = journal_offset(journal);
+    preamble->keeps_offset = preamble->repl_offset > 0 && !(condition_all() & CONDITION_REPLICA);
+    preamble->contact_ms = data_set_contact_ms();
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
     file_shard_begin_snapshot(preamble);

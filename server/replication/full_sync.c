@@ -220,6 +220,7 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
         return false;
     journal_backlog_start(journal);
     journal_restart(journal, position->id, position->offset);
+    data_set_set_contact_ms(0);
     role_set_synced(generation, position->offset); /* the append-only file says so, too */
     if (!aof_switch_restart(error))
         log_write(LOG_WARNING, "Cannot restart the append-only file: %s", error->text);

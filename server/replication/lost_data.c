@@ -178,7 +178,8 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
 {
     int64_t end = lost_data_find_number(info, "\nloaded_offset:");
     enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
-    if (lack != LACK_NO && end >= 0 && answer->keys == 0)
+    /* Any deletion would have advanced the offset. */
+    if ((end == 0 || (lack != LACK_NO && end > 0)) && answer->keys == 0)
         return LACK_YES;
     return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;
 }
@@ -196,10 +197,14 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     enum lack lack = lost_data_compare(question, offset - 1);
     if (is_present || is_past)
         return lack;
-    /* The offset stands still while a primary has no backlog, so an older file can have this one. */
-    bool is_older =
-        (offset > 0 && lack == LACK_YES) ||
-        (offset - 1 <= question->have->offset && lost_data_is_clearly_less(answer->keys));
+    /* The offset stands still while a primary has no backlog, so an older file can have this one.
+     * slotd records it even in a file without a position. */
+    bool is_slotd = lost_data_find(info, "\nloaded_from:").len > 0;
+    int64_t end = offset <= 0 && is_slotd ? lost_data_find_number(info, "\nmaster_repl_offset:") -
+                                                LOST_DATA_CONTROL_BYTES
+                                          : offset - 1;
+    bool is_older = (offset > 0 && lack == LACK_YES) ||
+                    (end <= question->have->offset && lost_data_is_clearly_less(answer->keys));
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 

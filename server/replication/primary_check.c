@@ -43,8 +43,7 @@ static bool primary_check_has_waited(struct primary_link *link, int64_t now)
     return now - link->doubted_ms >= primary_check_take_over_ms();
 }
 
-/* When this node is last known to have had all data, in Unix ms. */
-static int64_t primary_check_current_ms(const struct primary_link *link)
+int64_t primary_check_current_ms(const struct primary_link *link)
 {
     int64_t current = data_set_current_ms();
     int64_t received = clock_unix_ms() - (clock_monotonic_ms() - link->stream.received_ms);

@@ -33,6 +33,8 @@ struct primary_link {
 /* The primary refuses connections, or is loading. The data here stays current as long as that
  * lasts. */
 void primary_check_note_stopped(struct primary_link *link);
+/* When this node is last known to have had all data, in Unix ms. */
+int64_t primary_check_current_ms(const struct primary_link *link);
 /* The primary refuses INFO, and its snapshot has shown the loss. It is not asked for another one
  * during the wait. Returns whether the wait continues. */
 bool primary_check_hold_back_without_info(struct primary_link *link, struct error *error);

@@ -92,6 +92,7 @@ static struct stream_position primary_link_get_position(struct primary_link *lin
 static void primary_link_set_connected(struct primary_link *link)
 {
     data_set_set_foreign(false);
+    data_set_set_contact_ms(0);
     link->connected_ms = clock_monotonic_ms();
     link->failed_loads = 0;
     link->logged[0] = '\0';
@@ -296,6 +297,7 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     else if (strstr(error->text, strerror(ECONNREFUSED)))
         primary_check_note_stopped(link);
     primary_socket_close(&link->socket);
+    data_set_set_contact_ms(primary_check_current_ms(link));
     primary_link_set_state(
         link->target.generation, end == END_GIVEN_UP ? REPLICATION_NONE : REPLICATION_CONNECT);
     return end;

@@ -525,13 +525,17 @@ static bool replicas_is_ping_due(int64_t now)
     return now - replicas.ping_ms >= period;
 }
 
+/* Later writes won't advance the offset. So it is advanced once, by clearly more than PINGs would,
+ * and the former replicas are recognized as outdated by any node that synchronizes later. */
 static void replicas_stop_unused_backlog(int64_t now)
 {
+    enum { UNCOUNTED_BYTES = 4096 };
     int64_t ttl = config_number(CONFIG_REPL_BACKLOG_TTL) * 1000;
     if (ttl == 0 || replicas.empty_since == 0 || now - replicas.empty_since < ttl ||
         !journal_backlog(journal).active)
         return;
     journal_backlog_stop(journal);
+    journal_skip(journal, UNCOUNTED_BYTES);
     log_write(LOG_NOTICE,
         "Replication backlog freed after %lld seconds without replicas (repl-backlog-ttl)",
         (long long)(ttl / 1000));

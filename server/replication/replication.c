@@ -92,7 +92,7 @@ static uint64_t replication_find_loaded_offset(void)
     if (node_id_is_set(&provisional))
         return 0;
     if (aof >= 0)
-        return aof > 0 ? (uint64_t)aof : 1;
+        return aof > 0 ? (uint64_t)aof : data_set_count_keys() > 0;
     return rdb > LOST_DATA_CONTROL_BYTES ? (uint64_t)(rdb - LOST_DATA_CONTROL_BYTES - 1) : 0;
 }
 

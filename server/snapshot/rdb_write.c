@@ -207,10 +207,12 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
         rdb_write_aux_number(writer, "repl-stream-db", preamble->repl_database);
         rdb_write_aux(writer, "repl-id", bytes_of(preamble->repl_id));
     }
-    if (preamble->repl_id || preamble->aof_base)
+    if (preamble->repl_id || preamble->aof_base || preamble->keeps_offset)
         rdb_write_aux_number(writer, "repl-offset", preamble->repl_offset);
     if (preamble->is_own_position)
         rdb_write_aux_number(writer, "slotd-repl", 1);
+    if (preamble->contact_ms > 0)
+        rdb_write_aux_number(writer, "slotd-contact", preamble->contact_ms);
     if (preamble->shard)
         rdb_write_aux(writer, "slotd-shard", bytes_of(preamble->shard));
     if (preamble->provisional)

@@ -67,6 +67,8 @@ struct rdb_preamble {
     int64_t repl_offset;
     int repl_database;    /* of the replication stream; -1: it begins with SELECT */
     bool is_own_position; /* field slotd-repl: no other server has skipped commands before it */
+    bool keeps_offset;    /* repl_offset is written even without repl_id */
+    int64_t contact_ms;   /* a disconnected replica: when it last had all data, in Unix ms; or 0 */
     /* Field slotd-shard: the ID of the shard whose complete data this is; "": none, as on a replica
      * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;

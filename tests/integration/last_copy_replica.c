@@ -470,6 +470,43 @@ Test(last_copy_replica, primary_with_an_old_file_at_the_same_offset_is_replaced,
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS + 1);
 }
 
+Test(last_copy_replica, replica_from_before_the_backlog_expired_does_not_undo_a_flush, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "%srepl-backlog-ttl 1\nsave 3600 1\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "{06S}", KEYS);
+    disconnect_replica(replica, primary);
+    wait_until(20000, node_info_is(primary, "repl_backlog_active", "0"));
+    node_expect(primary, "OK", "FLUSHALL");
+    node_stop(replica);
+    node_stop(primary);
+    size_t len;
+    const char *file = file_read(node_path(replica, "dump.rdb"), &len);
+    cr_expect_not_null(memmem(file, len, "slotd-contact", strlen("slotd-contact")));
+    node_restart(primary);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
+    cr_expect_eq(count_copies(replica), 1);
+}
+
+/* The crash loop gives the primary an empty append-only file with the offset of the snapshot. */
+Test(last_copy_replica, primary_that_starts_empty_twice_is_replaced_at_offset_0, LONG_TEST)
+{
+    struct cluster *cluster = start_with_cut_off_replica();
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    begin_slow_load(replica);
+    node_add_config(primary, "appendonly yes\n");
+    for (int i = 0; i < 2; i++) {
+        node_kill(primary);
+        node_restart(primary);
+    }
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
+}
+
 Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_snapshot, LONG_TEST)
 {
     struct cluster *cluster =
