@@ -231,6 +231,8 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
             return error_set(&backup->error,
                 "%s, so a backup would lack data: see slotctl check, and try again afterwards",
                 recovery_describe_last_copy(model, i).text);
+        if (recovery_may_load_last_copy(model, i))
+            return recovery_fail_loading(model, i, &backup->error);
         if (replica_json_is_only_copy(model, i))
             return error_set(&backup->error,
                 "%s, so a backup would lack them. Run slotctl failover %s first; if nobody needs "

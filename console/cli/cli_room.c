@@ -62,7 +62,7 @@ static bool cli_room_would_evict(
 
 /* Expiry times are absolute, and the plan can't know all of them: they may be inside hashes, or be
  * set while `import --follow` runs. */
-static int cli_room_check_clocks(const struct cli_room *room)
+int cli_room_check_clocks(const struct cli_room *room)
 {
     struct cli *cli = room->cli;
     struct format apart;

@@ -105,30 +105,32 @@ static bool import_lacks_json(struct client_node *node)
     return lacks;
 }
 
-/* Whether a disconnected replica has more than twice as many keys as its primary. */
+/* Whether a disconnected replica has more than twice as many keys as its primary, or may have when
+ * it has loaded them. Valkey calls itself a primary until then. */
 static bool import_is_last_copy(struct client_node *primary, struct bytes replica_info)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, info;
     struct model_figures own = { 0 }, its = { 0 };
     struct error error;
     model_build_figures(&own, replica_info);
-    if (!own.replica || own.link_up)
+    if ((!own.replica && !own.loading) || own.link_up)
         return false;
     redisReply *reply = client_node_ask(primary, argv, 2, 0, &error);
     bool is_known = !reply_is_error(reply) && reply_text(reply, &info);
     if (is_known)
         model_build_figures(&its, info);
     freeReplyObject(reply);
-    return is_known && own.keys > 2 * its.keys;
+    return is_known && (own.keys > 2 * its.keys || (own.loading && its.keys == 0));
 }
 
 /* A replica may have data that the import would miss: keys that its primary has lost, or documents
  * after a failover to a server without JSON. One that doesn't answer soon is at most named, since
- * the import doesn't need it. */
-static void import_check_replica(
-    struct import *import, struct client_node *primary, const struct address *at, bool lacks_json)
+ * the import doesn't need it. Even one that counts as failed is asked: it may just be loading. */
+static void import_check_replica(struct import *import, struct client_node *primary,
+    const struct model_view_node *node, bool lacks_json)
 {
     enum { REPLICA_MS = 2000 };
+    const struct address *at = &node->address;
     struct bytes info;
     struct error error;
     char address[ADDRESS_TEXT_MAX];
@@ -137,10 +139,12 @@ static void import_check_replica(
     client_node_free(replica);
     address_format(address, at);
     if (reply_is_error(reply) || !reply_text(reply, &info)) {
-        error_set(&import->caveat,
-            "replica %s did not answer INFO, so slotctl can't tell whether it has keys%s that its "
-            "primary lacks; these would not be copied",
-            address, lacks_json ? " or JSON documents" : "");
+        if (!(node->flags & (NODE_PFAIL | NODE_FAIL)))
+            error_set(&import->caveat,
+                "replica %s did not answer INFO, so slotctl can't tell whether it has keys%s that "
+                "its "
+                "primary lacks; these would not be copied",
+                address, lacks_json ? " or JSON documents" : "");
     } else if (lacks_json && reply_field_number(info, "json_used", 0) != 0) {
         error_set(&error,
             "replica %s may have the only copy of JSON documents: its primary has no JSON "
@@ -161,12 +165,12 @@ static void import_check_replica(
 static void import_check_replicas(
     struct import *import, struct client_node *primary, const struct model_view *view)
 {
-    enum { ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
     bool lacks_json = import_lacks_json(primary);
     for (size_t i = 0; i < view->line_count; i++) {
         const struct model_view_node *node = view->lines[i].node;
-        if (!(node->flags & ABSENT) && node_id_equal(&node->primary, &model_view_own(view)->id))
-            import_check_replica(import, primary, &node->address, lacks_json);
+        if (!(node->flags & NODE_NO_ADDRESS) &&
+            node_id_equal(&node->primary, &model_view_own(view)->id))
+            import_check_replica(import, primary, node, lacks_json);
     }
 }
 

@@ -115,8 +115,10 @@ static int restore_look_for_obstacles(struct restore *restore)
             "--replace overwrites them; --missing keeps them and restores the others",
             format_count(&count, existing->count), existing->names);
     }
-    if (code != CLI_DONE || restore->keys == 0)
+    if (code != CLI_DONE)
         return code;
+    if (restore->keys == 0) /* a wrong clock may make all of them look expired */
+        return restore->expired > 0 ? cli_room_check_clocks(&restore->room) : CLI_DONE;
     cli_replicas_announce(cli);
     return cli_room_announce(&restore->room, 1 - (double)existing->count / (double)restore->keys);
 }

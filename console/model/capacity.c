@@ -246,6 +246,10 @@ static struct finding_text capacity_advise_on_databases(
     const struct model_node *own = model->nodes[node];
     struct finding_text text, name = finding_node_name(model, node);
     struct format keys;
+    int primary = own->replica ? model_find_id(model, &own->primary) : MODEL_NOBODY;
+    bool is_covered = primary != MODEL_NOBODY && model->nodes[primary]->contact == MODEL_ANSWERED &&
+                      !model_node_is_lost(model->nodes[primary]) && own->figures.link_up &&
+                      !model_has_surplus(model, own);
     char how[100];
     text_print(how, sizeof how, "as slotd or Valkey 9 with cluster-databases set to at least %u",
         databases);
@@ -260,7 +264,7 @@ static struct finding_text capacity_advise_on_databases(
     else
         text_print(text.text, sizeof text.text,
             "%srestart %s %s, and without its data files, so that it copies all keys again",
-            own->figures.link_up && !model_has_surplus(model, own)
+            is_covered
                 ? ""
                 : "it may have the last copy of some keys, so first run SAVE on it, and copy its "
                   "RDB file. Once its primary is serving clients, ",

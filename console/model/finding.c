@@ -11,6 +11,7 @@
 #include "console/model/slot_load.h"
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 struct finding *finding_add(struct findings *findings, const struct finding_row *row,
     const struct model *model, int node, const char *format, ...)
@@ -210,13 +211,17 @@ static struct finding_text finding_loading_state(const struct model_node *node)
  * primary whose slots have not been taken over. */
 bool finding_has_just_returned(const struct model_node *node)
 {
-    enum { NODE_TIMEOUT_MS = 15000, PONG_MS = 5000 };
+    enum { NODE_TIMEOUT_MS = 15000, PONG_MS = 5000, RESTART_MS = 3000 };
     int64_t limit =
         2 * setting_number(&node->settings, SETTING_NODE_TIMEOUT, NODE_TIMEOUT_MS) + PONG_MS;
     if (!model_node_responds(node))
         return false;
     if (node->was_unreachable && node->lost_at != 0 && node->lost_at < node->contact_since)
         return node->heard_at - node->contact_since < limit;
+    int64_t answering_since =
+        MAX(node->contact_since, node->figures_at - node->figures.uptime * 1000);
+    if (node->lost_at != 0 && node->lost_at - answering_since > RESTART_MS)
+        return false; /* this process was seen before it failed */
     return node->figures_at != 0 && node->figures.uptime >= 0 &&
            node->figures.uptime * 1000 < limit; /* it came back before we polled it */
 }

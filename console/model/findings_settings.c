@@ -66,8 +66,9 @@ static void findings_find_other_settings(
         else if (setting_is_secret(s))
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));
         else if (s == SETTING_DATABASES)
-            finding_advise(finding, "raise it in the configuration files, run slotctl backup, and "
-                                    "restart the nodes with slotctl rolling");
+            finding_advise(finding,
+                "raise it in the configuration files, and run slotctl backup. Then restart the "
+                "nodes with slotctl rolling, or as replica-too-small advises if that is listed");
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
         if (setting_is_secret(s) || s == SETTING_DATABASES)

@@ -61,6 +61,8 @@ static bool guard_fail_surplus(const struct model *model, int replica, struct er
 
 static bool guard_fail_sync(const struct model *model, int replica, struct error *error)
 {
+    if (recovery_may_load_last_copy(model, replica))
+        return recovery_fail_loading(model, replica, error);
     if (recovery_has_unknown_data(model, replica))
         return error_set(error,
             "slotctl can't read INFO on replica %s, and can't confirm that it is connected to its "
@@ -206,6 +208,9 @@ static bool guard_check_last_copy(const struct model *model, int primary, struct
 {
     int holder = recovery_find_last_copy(model, primary),
         unknown = model_find_replica(model, primary, recovery_has_unknown_data);
+    int loading = model_find_replica(model, primary, recovery_may_load_last_copy);
+    if (loading != MODEL_NOBODY)
+        return recovery_fail_loading(model, loading, error);
     if (holder == MODEL_NOBODY && unknown != MODEL_NOBODY &&
         !model_node_is_lost(model->nodes[primary]))
         return guard_check_comparable(model, unknown, error);

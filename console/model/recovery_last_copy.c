@@ -197,15 +197,36 @@ int recovery_find_unreadable(const struct model *model, int replica)
                : MODEL_NOBODY;
 }
 
+static bool recovery_is_listed_as_online(
+    const struct model_node *replica, const struct model_node *primary)
+{
+    return replica->told_lag >= 0 && replica->told_lag_at != 0 &&
+           replica->told_lag_at == primary->figures_at;
+}
+
+/* A replica that its primary lists is loading a snapshot of that process. */
+bool recovery_may_load_last_copy(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || !model_node_is_loading(node))
+        return false;
+    const struct model_node *primary = model->nodes[index];
+    const struct model_figures *own = &node->figures, *its = &primary->figures;
+    return finding_has_figures(primary) && !its->loading && primary->slot_count > 0 &&
+           !recovery_is_listed_as_online(node, primary) &&
+           (its->keys == 0 || own->keys - own->expires > its->keys ||
+               recovery_waits_for_loading_replica(model, index) ||
+               (its->uptime <= own->uptime && recovery_started_empty(primary)));
+}
+
 bool recovery_has_unknown_data(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (primary == MODEL_NOBODY || !(recovery_is_unreadable(node) || node->seems_alive))
         return false;
-    bool is_online = node->told_lag >= 0 && node->told_lag_at != 0 &&
-                     node->told_lag_at == model->nodes[primary]->figures_at;
-    return !is_online && !node->listed_elsewhere;
+    return !recovery_is_listed_as_online(node, model->nodes[primary]) && !node->listed_elsewhere;
 }
 
 bool recovery_may_be_ahead(const struct model *model, int replica)
@@ -224,7 +245,8 @@ bool recovery_may_be_ahead(const struct model *model, int replica)
                (!node->figures.link_up || takeover_misses_pings(node)) && !node->syncs &&
                node->figures.keys > 0;
     return recovery_may_have_more(model, replica) || recovery_is_last_copy(model, replica) ||
-           recovery_awaits_loading_primary(model, replica);
+           recovery_awaits_loading_primary(model, replica) ||
+           recovery_may_load_last_copy(model, replica);
 }
 
 bool recovery_risks_sync(const struct model *model, int replica)

@@ -27,6 +27,16 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     return text;
 }
 
+bool recovery_fail_loading(const struct model *model, int replica, struct error *error)
+{
+    return error_set(error,
+        "replica %s is still loading its data, and may have keys that its primary %s has lost. "
+        "Wait "
+        "until it has finished, and run slotctl check",
+        finding_node_name(model, replica).text,
+        finding_node_name(model, model_find_id(model, &model->nodes[replica]->primary)).text);
+}
+
 struct finding_text recovery_describe_surplus(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];

@@ -436,6 +436,16 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
     cr_expect_eq(
         slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(late)), 1);
     cr_expect(slotctl_printed("ahead of that of the source"), "%s", slotctl_output);
+
+    bad_host_begin((struct bad_host){ .clock_ahead_s = -3600 });
+    late = node_start_owner("");
+    bad_host_end();
+    node_expect(late, "OK", "SET k v EX 1800"); /* by this host's clock, all keys have expired */
+    node_expect(late, "OK", "SAVE");
+    cr_expect(
+        slotctl("-p %d --yes restore %s", node_port(late), node_path(late, "dump.rdb")) == 1 &&
+            slotctl_printed("the clocks differ"),
+        "%s", slotctl_output);
 }
 
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)

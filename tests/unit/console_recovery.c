@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
+#include "console/operation/plan_remove.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/outage.h"
@@ -332,6 +333,20 @@ Test(console_recovery, a_replica_is_outdated_if_a_sibling_has_already_loaded_mor
     cr_expect_not_null(strstr(error.text, "7004 is still loading"), "%s", error.text);
     fake_cluster_say(model, 7004, "role:slave\r\nloading:1\r\ndb0:keys=9000,expires=0\r\n");
     cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_OLD_COPY);
+}
+
+Test(console_recovery, a_last_copy_is_protected_while_it_is_still_loading)
+{
+    struct plan plan;
+    struct error error;
+    int replica = fake_cluster_find(model, 7005);
+    outage_set_replica(model, 0, "loading:1\r\nuptime_in_seconds:5");
+    fake_cluster_say(model, 7001, "uptime_in_seconds:900\r\ndb0:keys=5461,expires=0\r\n");
+    cr_expect_not(recovery_may_load_last_copy(model, replica), "an ordinary restart of a replica");
+    fake_cluster_say(model, 7001, "uptime_in_seconds:6\r\n");
+    fake_cluster_update(model);
+    cr_expect_not(plan_remove(model, replica, false, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "7005 is still loading"), "%s", error.text);
 }
 
 Test(console_recovery, an_outdated_last_copy_waits_for_a_sibling_that_is_loading)
