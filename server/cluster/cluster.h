@@ -73,8 +73,8 @@ struct cluster_replication {
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its
      * primary. */
     bool has_data;
-    /* A replica that is checking or loading a snapshot: a node with a lower offset than this lacks
-     * some of its data. 0: there is no such snapshot. */
+    /* A replica: the offset of the snapshot that it is checking or loading, but at least 1; 0: there
+     * is none. */
     uint64_t snapshot_offset;
     bool primary_may_have_restarted; /* since it sent that snapshot */
     /* A primary that has just started: its files have the data of any snapshot with at most this

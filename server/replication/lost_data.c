@@ -47,6 +47,7 @@
 #include "server/type/json.h"
 #include <ctype.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 enum {
     INFO_MAX = 16 * 1024 * 1024, /* bytes */
@@ -204,7 +205,8 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
                                                 LOST_DATA_CONTROL_BYTES
                                           : offset - 1;
     bool is_older = (offset > 0 && lack == LACK_YES) ||
-                    (end <= question->have->offset && lost_data_is_clearly_less(answer->keys));
+                    (end <= MAX(question->have->offset, question->unseen_offset) &&
+                        lost_data_is_clearly_less(answer->keys));
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 

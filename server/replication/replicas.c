@@ -233,6 +233,11 @@ bool replicas_snapshot_in_progress(void)
     return any;
 }
 
+/* Without a backlog or an append-only file, writes don't advance the offset. It is advanced at both
+ * ends of such a period instead, by clearly more than PINGs would, so that replicas and files from
+ * before are recognized as outdated. */
+enum { UNCOUNTED_BYTES = 4096 };
+
 bool replicas_attach(struct replica *replica, struct error *error)
 {
     pthread_mutex_lock(&mutex);
@@ -243,6 +248,8 @@ bool replicas_attach(struct replica *replica, struct error *error)
         /* Offsets count only while there is a backlog. The period before the backlog needs a
          * different replication ID, so that no replica tries to continue from there. */
         if (!journal_backlog(journal).active) {
+            if (journal_offset(journal) > 0)
+                journal_skip(journal, UNCOUNTED_BYTES);
             journal_history_renew(journal);
             journal_backlog_start(journal);
         }
@@ -525,11 +532,8 @@ static bool replicas_is_ping_due(int64_t now)
     return now - replicas.ping_ms >= period;
 }
 
-/* Later writes won't advance the offset. So it is advanced once, by clearly more than PINGs would,
- * and the former replicas are recognized as outdated by any node that synchronizes later. */
 static void replicas_stop_unused_backlog(int64_t now)
 {
-    enum { UNCOUNTED_BYTES = 4096 };
     int64_t ttl = config_number(CONFIG_REPL_BACKLOG_TTL) * 1000;
     if (ttl == 0 || replicas.empty_since == 0 || now - replicas.empty_since < ttl ||
         !journal_backlog(journal).active)

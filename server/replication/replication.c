@@ -74,26 +74,23 @@ static bool replication_awaits_role_without_data(void)
     return role_follow_is_pending() && (node_id_is_set(&source) || data_set_count_keys() == 0);
 }
 
-/* The end of a stream may consist of PINGs, and a node that lacks only these has all the data. */
 static uint64_t replication_find_snapshot_offset(void)
 {
     int64_t offset = full_sync_arrived_offset();
-    if (offset < 0)
-        return 0;
-    return offset > LOST_DATA_CONTROL_BYTES ? (uint64_t)(offset - LOST_DATA_CONTROL_BYTES) : 1;
+    return offset > 0 ? (uint64_t)offset : offset == 0;
 }
 
-/* Without an append-only file, the offset stands still while a primary has no backlog. So an RDB
- * file is known to have all writes of a snapshot only if its offset is higher. */
+/* An append-only file may lack PINGs at the end of the stream. An RDB file with the offset of a
+ * snapshot may be older, because writes are not always counted. */
 static uint64_t replication_find_loaded_offset(void)
 {
     struct node_id provisional = data_set_provisional();
     int64_t aof = data_set_aof_offset(), rdb = journal_history(journal).second_offset - 1;
-    if (node_id_is_set(&provisional))
+    if (node_id_is_set(&provisional) || (aof == 0 && data_set_count_keys() == 0))
         return 0;
     if (aof >= 0)
-        return aof > 0 ? (uint64_t)aof : data_set_count_keys() > 0;
-    return rdb > LOST_DATA_CONTROL_BYTES ? (uint64_t)(rdb - LOST_DATA_CONTROL_BYTES - 1) : 0;
+        return (uint64_t)aof + LOST_DATA_CONTROL_BYTES;
+    return rdb > 0 ? (uint64_t)rdb - 1 : 0;
 }
 
 struct cluster_replication replication_for_cluster(void)

@@ -491,6 +491,22 @@ Test(last_copy_replica, replica_from_before_the_backlog_expired_does_not_undo_a_
     cr_expect_eq(count_copies(replica), 1);
 }
 
+Test(last_copy_replica, primary_with_a_disabled_append_only_file_is_replaced, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
+    node_expect(primary, "OK", "SET {06S}first 1");
+    node_expect(primary, "OK", "CONFIG SET appendonly no");
+    cluster_fill(cluster, "{06S}", KEYS);
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    cluster_wait_ok(cluster, 20000);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS + 1);
+}
+
 /* The crash loop gives the primary an empty append-only file with the offset of the snapshot. */
 Test(last_copy_replica, primary_that_starts_empty_twice_is_replaced_at_offset_0, LONG_TEST)
 {
