@@ -20,7 +20,7 @@ static void findings_find_lost_keys(
     for (int i = 0; i < (int)model->node_count && model->log.loss_count > 0; i++)
         if (count < RECOVERY_OTHERS_MAX && !recovery_is_last_copy(model, i) &&
             (recovery_has_orphaned_keys(model, i) || recovery_has_unknown_data(model, i) ||
-                (model->nodes[i]->replica && model_node_is_loading(model->nodes[i]))))
+                recovery_may_load_last_copy(model, i)))
             holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, true };
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {

@@ -261,26 +261,6 @@ static void findings_find_missing_permissions(
     buffer_free(&unseen);
 }
 
-/* A slotd replica compares its keys with those of its primary before it synchronizes. */
-static void findings_warn_of_sync_after_loading(
-    struct finding *finding, const struct model *model, int replica)
-{
-    const struct model_node *node = model->nodes[replica];
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    struct format own, its;
-    if (primary == MODEL_NOBODY || model_node_is_slotd(node) ||
-        !finding_has_figures(model->nodes[primary]) || model->nodes[primary]->figures.loading ||
-        node->figures.keys - node->figures.expires <= 2 * model->nodes[primary]->figures.keys)
-        return;
-    finding_advise(finding,
-        "it already has %s, and its primary %s has only %s. Unless clients have deleted the "
-        "others, %s: it will synchronize as soon as it has finished",
-        format_keys(&own, node->figures.keys), finding_node_name(model, primary).text,
-        format_keys(&its, model->nodes[primary]->figures.keys),
-        recovery_backup_describe_memory(model, replica).text);
-    finding->severity = FINDING_PROBLEM;
-}
-
 /* Nodes without slots. */
 static void findings_find_loading(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -298,7 +278,12 @@ static void findings_find_loading(
                 ? "wait: it resumes replication when it has loaded its data"
                 : "run slotctl check with another node now: if this one is a primary, its replicas "
                   "may replace their keys with whatever it loads");
-        findings_warn_of_sync_after_loading(finding, model, i);
+        if (node->figures.keys <= 0 || !recovery_may_load_last_copy(model, i))
+            continue;
+        finding_advise(finding, "it may have keys that the rest of its shard lacks, so %s",
+            recovery_advise_on_loading(model, i).text);
+        if (!model_node_is_slotd(node))
+            finding->severity = FINDING_PROBLEM;
     }
 }
 
@@ -444,8 +429,9 @@ static void findings_find_clocks(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int64_t ms = node->clock_ahead - middle;
-        if (node->contact != MODEL_ANSWERED || node->figures.clock_us <= 0 || llabs(ms) < CLOCKS_MS)
-            continue;
+        if (node->contact != MODEL_ANSWERED || node->figures.clock_us <= 0 ||
+            llabs(ms) < CLOCKS_MS || node->figures.loading)
+            continue; /* a node that is loading may answer very late */
         struct finding *finding = finding_add(findings, row, model, i,
             "the clock of %s is %s %s the other nodes: keys expire at the wrong time",
             finding_node_name(model, i).text, format_duration(&apart, llabs(ms)),

@@ -215,9 +215,8 @@ static void findings_advise_takeover(
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
              (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
         finding_advise(finding,
-            "wait until %s has loaded its data, and run slotctl check again: it may have the last "
-            "copy of the keys. Don't restart %s or %s until then",
-            finding_node_name(model, loading).text, finding_node_name(model, loading).text,
+            "%s: it may have the last copy of the keys. Don't restart %s or %s until then",
+            recovery_advise_on_loading(model, loading).text, finding_node_name(model, loading).text,
             finding->name);
     else if (primary->address.port == 0)
         findings_advise_nameless(finding, model, index, &recovery);

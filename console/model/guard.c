@@ -112,6 +112,8 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             recovery_describe_last_copy(model, node).text);
     if (primary == MODEL_NOBODY)
         return true;
+    if (recovery_may_load_last_copy(model, node))
+        return recovery_fail_loading(model, node, error);
     bool lost = model_node_is_lost(model->nodes[primary]);
     if (replica_json_is_only_copy(model, node))
         return error_set(error,
@@ -208,8 +210,8 @@ static bool guard_check_last_copy(const struct model *model, int primary, struct
 {
     int holder = recovery_find_last_copy(model, primary),
         unknown = model_find_replica(model, primary, recovery_has_unknown_data);
-    int loading = model_find_replica(model, primary, recovery_may_load_last_copy);
-    if (loading != MODEL_NOBODY)
+    int loading = model_find_loading_replica(model, primary);
+    if (loading != MODEL_NOBODY && recovery_may_load_last_copy(model, loading))
         return recovery_fail_loading(model, loading, error);
     if (holder == MODEL_NOBODY && unknown != MODEL_NOBODY &&
         !model_node_is_lost(model->nodes[primary]))
@@ -254,6 +256,7 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     struct finding_text name = finding_node_name(model, index);
     int primary = guard_primary_of(model, index);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count == 0 &&
+        !model_node_is_loading(node) &&
         (model_node_is_lost(node) || recovery_find(model, primary, index).copy == RECOVERY_NO_COPY))
         return true; /* it is only forgotten and no slot needs its keys, or it has none */
     if (node->slot_count == 0)

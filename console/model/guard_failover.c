@@ -154,9 +154,10 @@ bool guard_check_other_members(
     int loading = model_find_loading_replica(model, primary);
     if (loading != MODEL_NOBODY && (may_be_ahead || model_node_is_lost(model->nodes[primary])))
         return error_set(error,
-            "%s is still loading its data, and may have more than %s. Wait until it has finished, "
-            "and run slotctl check. To take over anyway, add --accept-loss",
-            finding_node_name(model, loading).text, finding_node_name(model, replica).text);
+            "%s is still loading its data, and may have more than %s: %s. To take over anyway, add "
+            "--accept-loss",
+            finding_node_name(model, loading).text, finding_node_name(model, replica).text,
+            recovery_advise_on_loading(model, loading).text);
     if (model_node_is_lost(model->nodes[primary]))
         return true;
     for (int i = 0; i < (int)model->node_count; i++)
@@ -179,9 +180,9 @@ bool guard_check_take_over(
                     best = recovery_find(model, primary, MODEL_NOBODY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     if (model_node_is_loading(model->nodes[request->node]))
-        return error_set(error, "%s %s. Wait until it has finished, and run slotctl check",
-            finding_node_name(model, request->node).text,
-            finding_node_state(model->nodes[request->node]).text);
+        return error_set(error, "%s %s: %s", finding_node_name(model, request->node).text,
+            finding_node_state(model->nodes[request->node]).text,
+            recovery_advise_on_loading(model, request->node).text);
     if (request->peer_lost && model->nodes[primary]->contact == MODEL_ANSWERED &&
         !recovery_is_last_copy(model, request->node))
         return error_set(error,

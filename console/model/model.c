@@ -352,14 +352,17 @@ int model_find_replica(
     return MODEL_NOBODY;
 }
 
-static bool model_is_loading(const struct model *model, int index)
-{
-    return model_node_is_loading(model->nodes[index]);
-}
-
 int model_find_loading_replica(const struct model *model, int primary)
 {
-    return model_find_replica(model, primary, model_is_loading);
+    const struct model_node *its = model->nodes[primary];
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && model_node_is_loading(node) &&
+            (node_id_equal(&node->primary, &its->id) ||
+                (node->shard >= 0 && node->shard == its->shard)))
+            return i;
+    }
+    return MODEL_NOBODY;
 }
 
 /* Whether a replica would lose keys of its primary if it took over. */

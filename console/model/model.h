@@ -215,7 +215,7 @@ bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct
 /* The first replica of this primary for which `matches` is true; MODEL_NOBODY: there is none. */
 int model_find_replica(const struct model *model, int primary,
     bool (*matches)(const struct model *model, int replica));
-/* The first one that is loading its data, from its own files or from a snapshot. */
+/* A replica in this primary's shard that is loading its own files or a snapshot; or MODEL_NOBODY. */
 int model_find_loading_replica(const struct model *model, int primary);
 /* The replica of this primary that should take over from it: one that answers, has data of the
  * primary, lacks no keys, is connected to it and has its JSON documents if any does, with the

@@ -168,7 +168,8 @@ bool recovery_is_restart_certain(
     const struct model_node *primary, const struct model_node *replica);
 /* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
-/* Whether the replica is still loading its data, and its running primary may have lost that data. */
+/* Whether the replica is still loading its data, which its running primary, or the successor of
+ * its primary, may lack. */
 bool recovery_may_load_last_copy(const struct model *model, int replica);
 /* Whether the primary serves no clients, and has a replica that is loading its data and will then
  * take over if it has more. */

@@ -204,7 +204,8 @@ static bool recovery_is_listed_as_online(
            replica->told_lag_at == primary->figures_at;
 }
 
-/* A replica that its primary lists is loading a snapshot of that process. */
+/* A replica that its primary lists is loading a snapshot of that process. It learns of a failover
+ * only when it has finished, and the successor may have less than it has. */
 bool recovery_may_load_last_copy(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -213,9 +214,11 @@ bool recovery_may_load_last_copy(const struct model *model, int replica)
         return false;
     const struct model_node *primary = model->nodes[index];
     const struct model_figures *own = &node->figures, *its = &primary->figures;
-    return finding_has_figures(primary) && !its->loading && primary->slot_count > 0 &&
+    if (primary->slot_count == 0)
+        return primary->replica || model_node_is_lost(primary);
+    return finding_has_figures(primary) && !its->loading &&
            !recovery_is_listed_as_online(node, primary) &&
-           (its->keys == 0 || own->keys - own->expires > its->keys ||
+           (its->keys == 0 || own->keys - own->expires > its->keys || own->keys > 2 * its->keys ||
                recovery_waits_for_loading_replica(model, index) ||
                (its->uptime <= own->uptime && recovery_started_empty(primary)));
 }

@@ -27,14 +27,27 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     return text;
 }
 
+struct finding_text recovery_advise_on_loading(const struct model *model, int replica)
+{
+    struct finding_text text, name = finding_node_name(model, replica);
+    if (model_node_is_slotd(model->nodes[replica]))
+        text_print(text.text, sizeof text.text,
+            "wait until %s has loaded its data, and run slotctl check again", name.text);
+    else
+        text_print(text.text, sizeof text.text,
+            "copy the files of %s now, because its next synchronization replaces them; slotctl "
+            "restore FILE --missing can later add missing keys. When it has loaded its data, run "
+            "slotctl check again",
+            name.text);
+    return text;
+}
+
 bool recovery_fail_loading(const struct model *model, int replica, struct error *error)
 {
     return error_set(error,
-        "replica %s is still loading its data, and may have keys that its primary %s has lost. "
-        "Wait "
-        "until it has finished, and run slotctl check",
-        finding_node_name(model, replica).text,
-        finding_node_name(model, model_find_id(model, &model->nodes[replica]->primary)).text);
+        "replica %s is still loading its data, and may have keys that the rest of its shard lacks: "
+        "%s",
+        finding_node_name(model, replica).text, recovery_advise_on_loading(model, replica).text);
 }
 
 struct finding_text recovery_describe_surplus(const struct model *model, int replica)

@@ -6,6 +6,9 @@
 
 /* What a replica that is the last copy has, and what its primary has, in a sentence. */
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
+/* What to do about a replica that may be loading the last copy. Only slotd compares its keys with
+ * those of its primary before it synchronizes. */
+struct finding_text recovery_advise_on_loading(const struct model *model, int replica);
 /* Sets the refusal for a replica for which recovery_may_load_last_copy is true. Returns false. */
 bool recovery_fail_loading(const struct model *model, int replica, struct error *error);
 /* For a replica with model_node_has_skipped_writes(), and what to do about it. */

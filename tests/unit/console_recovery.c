@@ -311,7 +311,7 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
     fake_cluster_kill(model, 7001);
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "wait until 7005 has loaded its data") == advice, "%s", advice);
+    cr_expect(strstr(advice, "copy the files of 7005 now") == advice, "%s", advice);
     struct plan plan;
     struct error error;
     cr_expect_not(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
@@ -346,7 +346,16 @@ Test(console_recovery, a_last_copy_is_protected_while_it_is_still_loading)
     fake_cluster_say(model, 7001, "uptime_in_seconds:6\r\n");
     fake_cluster_update(model);
     cr_expect_not(plan_remove(model, replica, false, &plan, &error));
-    cr_expect_not_null(strstr(error.text, "7005 is still loading"), "%s", error.text);
+    cr_expect(strstr(error.text, "7005 is still loading") && strstr(error.text, "copy the files"),
+        "%s", error.text);
+    outage_set_replica(model, 0, "slotd_version:0.1.0\r\nloading:1");
+    cr_expect_not(plan_remove(model, replica, false, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "wait until 7005"), "%s", error.text);
+    fake_cluster_kill(model, 7001);
+    fake_cluster_update(model);
+    model->nodes[fake_cluster_find(model, 7001)]->slot_count = 0;
+    cr_expect(recovery_may_load_last_copy(model, replica), "a sibling has been elected meanwhile");
+    cr_expect_not(plan_remove(model, replica, false, &plan, &error));
 }
 
 Test(console_recovery, an_outdated_last_copy_waits_for_a_sibling_that_is_loading)
