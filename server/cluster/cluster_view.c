@@ -137,6 +137,7 @@ struct cluster_view *cluster_view_create(
         view->leftovers = cluster->slots.leftovers;
     view->awaits_successor = node_role_awaits_successor(cluster);
     view->has_loading_sibling = cluster->has_loading_sibling;
+    view->delays_syncs = cluster->health.delays_syncs;
     view->ok = cluster->health.ok;
     view->starting = cluster->health.starting;
     view->allow_reads_when_down = cluster->config.allow_reads_when_down;

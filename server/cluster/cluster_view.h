@@ -47,6 +47,7 @@ struct cluster_view {
     struct slot_set leftovers;    /* see ownership.c; a replica has none */
     bool awaits_successor;        /* see node_role_awaits_successor() */
     bool has_loading_sibling;     /* another replica will take over when it has loaded a snapshot */
+    bool delays_syncs;            /* this restarted primary sends no snapshots yet (health.c) */
     bool ok;
     bool starting; /* it has not been ok since the start of this process */
     bool allow_reads_when_down, require_full_coverage;

@@ -14,6 +14,10 @@
  * waits for as long as such a replica asks for votes, which may be long: other primaries may still
  * be down, and Redis refuses for two node timeouts after an earlier failover.
  *
+ * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
+ * offset would not show that it has less. The first moment after the start is kept free, too, until
+ * such a replica has had time to announce itself.
+ *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). For that it must
  * hear from the source, or see it fail, so the wait is long, and longer if any primary is silent. */
@@ -25,11 +29,23 @@ enum { DELAY = 500, REPLICA_DELAY = 2000 /* in addition */ }; /* ms */
 /* It takes two node timeouts to replace a link that is stuck, or to give up on a failed source. */
 enum { SUCCESSOR_TIMEOUTS = 3 };
 
+static void health_update_sync_delay(struct cluster *cluster)
+{
+    bool delays = node_is_primary(cluster->myself) && cluster->now < cluster->health.sync_delay_end;
+    cluster->revision += delays != cluster->health.delays_syncs;
+    cluster->health.delays_syncs = delays;
+}
+
 void health_start(struct cluster *cluster)
 {
     bool alone = cluster->nodes.count == 1;
     cluster->health.start_delay_end = cluster->now + (alone ? 0 : DELAY);
     cluster->health.starting = true;
+    unsigned replicas = 0;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        replicas += cluster->nodes.items[i]->primary == cluster->myself;
+    cluster->health.sync_delay_end = replicas > 1 ? cluster->now + DELAY : 0;
+    health_update_sync_delay(cluster);
 }
 
 void health_note_successor(struct cluster *cluster)
@@ -73,11 +89,15 @@ static unsigned health_count_primaries(struct cluster *cluster)
     return reachable;
 }
 
-void health_note_candidate(struct cluster *cluster)
+void health_note_candidate(struct cluster *cluster, bool is_loading)
 {
     enum { NEXT_REQUEST = 1500 }; /* ms, at most */
-    if (cluster->health.starting)
-        cluster->health.start_delay_end = cluster->now + NEXT_REQUEST;
+    if (!cluster->health.starting)
+        return;
+    cluster->health.start_delay_end = cluster->now + NEXT_REQUEST;
+    if (is_loading)
+        cluster->health.sync_delay_end = cluster->now + NEXT_REQUEST;
+    health_update_sync_delay(cluster);
 }
 
 /* A node that has missed a failover is still listed as a primary, or with its former primary. */
@@ -189,6 +209,7 @@ void health_check(struct cluster *cluster)
 {
     struct health *health = &cluster->health;
     cluster->check_health = false;
+    health_update_sync_delay(cluster);
     unsigned reachable = health_count_primaries(cluster);
     bool has_majority = reachable >= health_get_majority(cluster);
     /* Without any primary with slots this node cannot have been cut off from them. */

@@ -12,6 +12,8 @@ struct health {
     bool ok;
     bool starting;           /* has not been ok since the start */
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
+    int64_t sync_delay_end;  /* nor does it send snapshots until then */
+    bool delays_syncs;       /* as of the last check */
     int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
     int64_t successor_end;   /* until then it waits for its successor to take its last slots */
     unsigned size;           /* primaries with slots: those that vote */
@@ -19,8 +21,9 @@ struct health {
 
 /* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */
 void health_start(struct cluster *cluster);
-/* Called when a replica of this node asks for votes although this node is up. */
-void health_note_candidate(struct cluster *cluster);
+/* Called when a replica of this node is about to replace it although it is up. is_loading: the
+ * replica is still loading a snapshot. */
+void health_note_candidate(struct cluster *cluster, bool is_loading);
 /* Called when a node of this shard has taken some of this primary's slots, but not all. */
 void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);

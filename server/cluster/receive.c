@@ -268,7 +268,7 @@ static void receive_auth_request(struct cluster *cluster, struct incoming *in)
     in->sender->candidate_time = cluster->now;
     in->sender->is_loading = !wants_vote && (flags & MESSAGE_LOADING) != 0;
     if (is_own_replica && receive_claims_more_data(cluster, in))
-        health_note_candidate(cluster);
+        health_note_candidate(cluster, in->sender->is_loading);
     if (!wants_vote)
         return;
     if (is_own_replica)

@@ -29,10 +29,11 @@
 
 enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 
-/* Both are set by full_sync_open. A snapshot is written to `path`. Once it is complete, it is also
- * known as `unloaded_path` until it has been loaded. */
-static char path[64];
+/* Both are set by full_sync_open. A snapshot is written to `temporary_path`, and renamed to
+ * `unloaded_path` when it is complete. */
+static char temporary_path[64];
 static char unloaded_path[64];
+static const char *path; /* of the current snapshot; used by the thread of primary_link.c */
 
 static _Atomic int64_t arrived_offset = -1; /* written by the thread of primary_link.c */
 static atomic_bool has_reconnected;         /* set by any thread, cleared by full_sync_run */
@@ -320,9 +321,9 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
 void full_sync_open(void)
 {
     long long port = config_number(config_port_id(false));
-    snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb", port);
+    snprintf(temporary_path, sizeof(temporary_path), "temp-full-sync-%lld.rdb", port);
     snprintf(unloaded_path, sizeof(unloaded_path), "unloaded-snapshot-%lld.rdb", port);
-    unlink(path);
+    unlink(temporary_path);
     full_sync_report_unloaded();
 }
 
@@ -405,22 +406,24 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     int *database, struct error *error)
 {
     atomic_store(&has_reconnected, false);
-    bool lacks_space = false;
+    bool lacks_space = false, is_kept = false;
+    path = temporary_path;
     enum full_sync_result result = full_sync_receive_file(socket, &lacks_space, error);
     full_sync_set_loading(&socket->transport);
     if (result == FULL_SYNC_DONE || lacks_space)
         full_sync_retire_unloaded(position);
     if (result == FULL_SYNC_DONE) {
-        bool is_linked = link(path, unloaded_path) == 0;
+        if (access(unloaded_path, F_OK) != 0 && rename(path, unloaded_path) == 0)
+            path = unloaded_path;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
-        if (is_linked &&
-            (result == FULL_SYNC_UNLOADED || (result != FULL_SYNC_DONE && is_last_attempt)))
-            full_sync_report_unloaded();
-        else if (is_linked)
-            unlink(unloaded_path);
+        is_kept = path == unloaded_path &&
+                  (result == FULL_SYNC_UNLOADED || (result != FULL_SYNC_DONE && is_last_attempt));
     }
     full_sync_set_loading(NULL);
-    unlink(path);
+    if (is_kept)
+        full_sync_report_unloaded();
+    else
+        unlink(path);
     return result;
 }

@@ -10,6 +10,7 @@
 
 #include "common/memory.h"
 #include "common/node_id.h"
+#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
@@ -182,7 +183,19 @@ static void psync_take_connection(struct session *session)
     connection_stream_ready(session);
 }
 
-static bool psync_may_attach(struct session *session, struct replica *replica)
+/* A replica that names a history of this node has nothing to lose by continuing it. */
+static bool psync_must_wait(const struct psync *psync)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool delays = view != NULL && view->delays_syncs;
+    current_view_release(view);
+    struct journal_history history = journal_history(replicas_journal());
+    return delays &&
+           (strcmp(psync->id, history.second_id) != 0 || psync->offset > history.second_offset);
+}
+
+static bool psync_may_attach(
+    struct session *session, struct replica *replica, const struct psync *psync)
 {
     struct error error = { "" };
     bool ok = false;
@@ -190,6 +203,9 @@ static bool psync_may_attach(struct session *session, struct replica *replica)
         error_set(&error, "NOMASTERLINK Can't SYNC while failing over");
     else if (condition_all() & CONDITION_REPLICA && !primary_link_is_up())
         error_set(&error, "NOMASTERLINK Can't SYNC while not connected with my master");
+    else if (psync_must_wait(psync))
+        error_set(&error,
+            "NOMASTERLINK Can't SYNC yet: a replica may be loading data that this node has lost");
     else if (condition_all() & CONDITION_LOADING)
         error_set(&error, "LOADING Redis is loading the dataset in memory");
     else
@@ -232,7 +248,7 @@ static void psync_attach(struct session *session, const struct psync *psync)
     bool wants_all = psync->old || strcmp(psync->id, "?") == 0;
     replica->is_snapshot_channel &= psync->old && !replica->no_keys;
     replica->rdb_only |= replica->is_snapshot_channel;
-    if (!psync_may_attach(session, replica))
+    if (!psync_may_attach(session, replica, psync))
         return;
     replica->old = psync->old;
     if (!wants_all && psync_begin_partial(session, replica, psync)) {

@@ -413,7 +413,7 @@ static void begin_slow_load(struct node *replica)
 /* The snapshot has offset 0, because the primary has never had a replica. */
 static struct cluster *start_with_cut_off_replica(void)
 {
-    struct cluster *cluster = cluster_start(3, 0, "%srepl-ping-replica-period 1\n", long_timeout);
+    struct cluster *cluster = cluster_start(3, 0, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
     cluster_fill(cluster, "{06S}", KEYS);
     cluster_meet_node(cluster, replica);
@@ -431,8 +431,8 @@ Test(last_copy_replica, empty_primary_waits_for_a_replica_that_is_loading_its_sn
     begin_slow_load(replica);
     node_kill(primary);
     node_restart(primary);
-    node_start_replica(primary, ""); /* the PINGs to it raise the offset */
-    assert_for(5000, strstr(node_text(primary, "SET {06S}new 1"), "CLUSTERDOWN") != NULL);
+    assert_for(4000, strstr(node_text(primary, "SET {06S}new 1"), "CLUSTERDOWN") != NULL);
+    node_expect(primary, "-NOMASTERLINK*", "SYNC"); /* an empty sibling could be elected */
     node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
     wait_until(20000, node_in_sync(primary, replica));
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
