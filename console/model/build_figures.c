@@ -42,6 +42,7 @@ static const struct {
     { "uptime_in_seconds", offsetof(struct model_figures, uptime) },
     { "master_link_down_since_seconds", offsetof(struct model_figures, link_down_for) },
     { "master_last_io_seconds_ago", offsetof(struct model_figures, link_idle) },
+    { "loading_start_time", offsetof(struct model_figures, loading_since) },
     { "loading_eta_seconds", offsetof(struct model_figures, loading_left) },
     { "repl_backlog_size", offsetof(struct model_figures, backlog_size) },
     { "repl_backlog_first_byte_offset", offsetof(struct model_figures, backlog_start) },

@@ -282,7 +282,7 @@ static void findings_find_loading(
             continue;
         finding_advise(finding, "it may have keys that the rest of its shard lacks, so %s",
             recovery_advise_on_loading(model, i).text);
-        if (!model_node_is_slotd(node))
+        if (!model_node_is_slotd(node) && recovery_judge_loading(model, i) == RECOVERY_LIKELY)
             finding->severity = FINDING_PROBLEM;
     }
 }

@@ -112,8 +112,6 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
             recovery_describe_last_copy(model, node).text);
     if (primary == MODEL_NOBODY)
         return true;
-    if (recovery_may_load_last_copy(model, node))
-        return recovery_fail_loading(model, node, error);
     bool lost = model_node_is_lost(model->nodes[primary]);
     if (replica_json_is_only_copy(model, node))
         return error_set(error,
@@ -255,8 +253,12 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
     int primary = guard_primary_of(model, index);
+    if (recovery_may_load_last_copy(model, index))
+        return recovery_fail_loading(model, index, error);
+    if (node->slot_count == 0 && model_node_is_loading(node)) /* it can't be reset yet */
+        return error_set(error, "%s %s: try again when it has finished", name.text,
+            finding_node_state(node).text);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count == 0 &&
-        !model_node_is_loading(node) &&
         (model_node_is_lost(node) || recovery_find(model, primary, index).copy == RECOVERY_NO_COPY))
         return true; /* it is only forgotten and no slot needs its keys, or it has none */
     if (node->slot_count == 0)

@@ -100,6 +100,7 @@ struct model_figures {
     int64_t clock_us;        /* since 1970, by the node's clock */
     bool loading, syncing;   /* reading its data; getting a full sync */
     int64_t loading_percent, loading_left; /* while loading; seconds */
+    int64_t loading_since;                 /* seconds since 1970, by its own clock */
     int64_t replicas;                      /* connected replicas */
     int64_t full_syncs, partial_syncs;     /* served to its replicas */
     int64_t backlog_size, backlog_used;    /* bytes */

@@ -241,14 +241,15 @@ static bool recovery_is_disconnected_early(
                                             takeover_lost_for(model, primary) + RECOVERY_SLACK_MS;
 }
 
-/* A node that is loading reports no offset, but its keys so far may already show that it has more. */
+/* A node that is loading reports no offset, but its keys so far may suggest that it has more. That
+ * doesn't count against a replica that can be compared with the primary itself. */
 static bool recovery_has_larger_sibling(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
     int loading = model_find_loading_replica(model, model_find_id(model, &primary->id));
     const struct model_figures *its =
         loading != MODEL_NOBODY ? &model->nodes[loading]->figures : NULL;
-    return its != NULL && model_node_is_lost(primary) &&
+    return its != NULL && model_node_is_lost(primary) && !recovery_has_followed(primary, replica) &&
            its->keys - its->expires > replica->figures.keys;
 }
 

@@ -170,7 +170,9 @@ bool recovery_is_restart_certain(
 int recovery_find_last_copy(const struct model *model, int primary);
 /* Whether the replica is still loading its data, which its running primary, or the successor of
  * its primary, may lack. */
-bool recovery_may_load_last_copy(const struct model *model, int replica);
+enum recovery_doubt { RECOVERY_NO_DOUBT, RECOVERY_POSSIBLE, RECOVERY_LIKELY };
+enum recovery_doubt recovery_judge_loading(const struct model *model, int replica);
+bool recovery_may_load_last_copy(const struct model *model, int replica); /* there is any doubt */
 /* Whether the primary serves no clients, and has a replica that is loading its data and will then
  * take over if it has more. */
 bool recovery_waits_for_loading_replica(const struct model *model, int primary);

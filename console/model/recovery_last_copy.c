@@ -204,23 +204,39 @@ static bool recovery_is_listed_as_online(
            replica->told_lag_at == primary->figures_at;
 }
 
-/* A replica that its primary lists is loading a snapshot of that process. It learns of a failover
- * only when it has finished, and the successor may have less than it has. */
-bool recovery_may_load_last_copy(const struct model *model, int replica)
+/* Of a snapshot, the primary can lack something only if it has been restarted since. Nothing shows
+ * the age of the replica's own files, but their number of keys, or a primary that has itself just
+ * started from files, can raise doubt. */
+enum recovery_doubt recovery_judge_loading(const struct model *model, int replica)
 {
+    enum { RECENT_S = 600, START_S = 5 /* until a node begins to load its files */ };
     const struct model_node *node = model->nodes[replica];
     int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (index == MODEL_NOBODY || !model_node_is_loading(node))
-        return false;
+        return RECOVERY_NO_DOUBT;
     const struct model_node *primary = model->nodes[index];
     const struct model_figures *own = &node->figures, *its = &primary->figures;
-    if (primary->slot_count == 0)
-        return primary->replica || model_node_is_lost(primary);
-    return finding_has_figures(primary) && !its->loading &&
-           !recovery_is_listed_as_online(node, primary) &&
-           (its->keys == 0 || own->keys - own->expires > its->keys || own->keys > 2 * its->keys ||
-               recovery_waits_for_loading_replica(model, index) ||
-               (its->uptime <= own->uptime && recovery_started_empty(primary)));
+    if (primary->slot_count == 0) /* it learns of a failover only when it has finished */
+        return primary->replica || model_node_is_lost(primary) ? RECOVERY_LIKELY
+                                                               : RECOVERY_NO_DOUBT;
+    if (!finding_has_figures(primary) || its->loading)
+        return RECOVERY_NO_DOUBT;
+    int64_t seconds = own->clock_us / 1000000 - own->loading_since;
+    bool is_snapshot = node->syncs || (own->loading_since > 0 && own->uptime > seconds + START_S);
+    if (is_snapshot && (recovery_is_listed_as_online(node, primary) || its->uptime > seconds))
+        return RECOVERY_NO_DOUBT;
+    if (its->keys == 0 || own->keys - own->expires > its->keys || own->keys > 2 * its->keys ||
+        primary->has_lost_keys || primary->has_pending_loss)
+        return RECOVERY_LIKELY;
+    bool was_promoted = its->second_offset > 0 && its->backlog_start != its->second_offset;
+    return is_snapshot || (!was_promoted && its->uptime <= own->uptime + RECENT_S)
+               ? RECOVERY_POSSIBLE
+               : RECOVERY_NO_DOUBT;
+}
+
+bool recovery_may_load_last_copy(const struct model *model, int replica)
+{
+    return recovery_judge_loading(model, replica) != RECOVERY_NO_DOUBT;
 }
 
 bool recovery_has_unknown_data(const struct model *model, int replica)

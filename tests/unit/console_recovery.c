@@ -343,6 +343,13 @@ Test(console_recovery, a_last_copy_is_protected_while_it_is_still_loading)
     outage_set_replica(model, 0, "loading:1\r\nuptime_in_seconds:5");
     fake_cluster_say(model, 7001, "uptime_in_seconds:900\r\ndb0:keys=5461,expires=0\r\n");
     cr_expect_not(recovery_may_load_last_copy(model, replica), "an ordinary restart of a replica");
+    fake_cluster_say(model, 7001, "uptime_in_seconds:60\r\ndb0:keys=5461,expires=0\r\n");
+    cr_expect_eq(recovery_judge_loading(model, replica), RECOVERY_POSSIBLE, "both have restarted");
+    outage_set_replica(model, 0,
+        "loading:1\r\nuptime_in_seconds:60\r\nloading_start_time:1700000000\r\nserver_time_"
+        "usec:1700000005000000");
+    cr_expect_not(recovery_may_load_last_copy(model, replica), "an ordinary full sync");
+    outage_set_replica(model, 0, "loading:1\r\nuptime_in_seconds:5");
     fake_cluster_say(model, 7001, "uptime_in_seconds:6\r\n");
     fake_cluster_update(model);
     cr_expect_not(plan_remove(model, replica, false, &plan, &error));
