@@ -273,11 +273,16 @@ static void findings_find_loading(
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
-        finding_advise(finding, "%s",
-            model->node_count > 1
-                ? "wait: it resumes replication when it has loaded its data"
-                : "run slotctl check with another node now: if this one is a primary, its replicas "
-                  "may replace their keys with whatever it loads");
+        if (model->node_count == 1)
+            finding_advise(finding,
+                "run slotctl check with another node now: if this one is a primary, its replicas "
+                "may replace their keys with whatever it loads");
+        else
+            finding_advise(finding, "%swait: it resumes replication when it has loaded its data",
+                node->replica || model_node_is_slotd(node)
+                    ? ""
+                    : "if it was a primary, and keys may have been lost in its failover, copy its "
+                      "files now, because its next synchronization replaces them. Otherwise, ");
         if (node->figures.keys <= 0 || !recovery_may_load_last_copy(model, i))
             continue;
         finding_advise(finding, "it may have keys that the rest of its shard lacks, so %s",

@@ -360,11 +360,16 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
         "the writes that %s hasn't received",
         name.text, format_slots(set).text, successor.text, successor.text);
     finding_set_slots(finding, set);
-    finding_advise(finding,
-        "to keep these writes, save the data of %s first: redis-cli -h %s -p %u --rdb FILE, and "
-        "later slotctl restore FILE --missing for new keys, and --replace --match PATTERN for "
-        "changed ones. Then restore its access to the cluster bus ports of the other nodes",
-        name.text, address->ip, address->port);
+    if (model_node_is_loading(model->nodes[second]))
+        finding_advise(
+            finding, "to keep these writes, %s", recovery_advise_on_loading(model, second).text);
+    else
+        finding_advise(finding,
+            "to keep these writes, save the data of %s first: redis-cli -h %s -p %u --rdb FILE, "
+            "and "
+            "later slotctl restore FILE --missing for new keys, and --replace --match PATTERN for "
+            "changed ones. Then restore its access to the cluster bus ports of the other nodes",
+            name.text, address->ip, address->port);
 }
 
 /* Whether only the second owner has forgotten the owner. */

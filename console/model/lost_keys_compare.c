@@ -51,6 +51,17 @@ static bool lost_keys_is_last_copy(const struct model *model, int replica, int p
                figures->uptime <= down_for + SLACK_SECONDS);
 }
 
+/* Redis and Valkey synchronize as soon as they have loaded their data, so the keys that they have so
+ * far are all that can ever be seen of it. */
+static bool lost_keys_is_loading_last_copy(const struct model *model, int replica, int primary)
+{
+    const struct model_node *node = model->nodes[replica], *its = model->nodes[primary];
+    return recovery_judge_loading(model, replica) == RECOVERY_LIKELY &&
+           !model_node_is_slotd(node) && !recovery_may_replay_commands(node) &&
+           node->figures.keys > 0 && its->figures.keys == 0 && its->figures.unsaved_changes == 0 &&
+           its->figures.second_offset <= 0 && recovery_started_empty(its);
+}
+
 const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -58,7 +69,10 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
     if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0)
         return node;
     if (!model_node_is_lost(model->nodes[primary]))
-        return lost_keys_is_last_copy(model, index, primary) ? model->nodes[primary] : node;
+        return lost_keys_is_last_copy(model, index, primary) ||
+                       lost_keys_is_loading_last_copy(model, index, primary)
+                   ? model->nodes[primary]
+                   : node;
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
     return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
 }
@@ -434,8 +448,7 @@ static struct finding_text lost_keys_describe_cause(
     const struct model *model, const struct model_node *node, const struct lost_keys_fate *fate)
 {
     const struct model_last_seen *seen = fate->seen;
-    struct finding_text text = { "was restarted without them, and no replica that answers still "
-                                 "has them" };
+    struct finding_text text;
     struct format age, keys;
     int64_t unseen = lost_keys_age(model, seen), uptime = node->figures.uptime * 1000;
     bool restarted = seen == &node->last_seen || (seen->is_replica && uptime <= unseen);
@@ -448,7 +461,13 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
-    else if (!lost_keys_was_last_copy(seen, node))
+    else if (lost_keys_was_last_copy(seen, node)) /* it was a primary already when they were seen */
+        text_print(text.text, sizeof text.text,
+            "%s without them, and no replica that answers still has them",
+            node->figures.backlog_start < node->figures.second_offset ? "took over"
+            : node->figures.second_offset > 0                         ? "took over or was restarted"
+                                                                      : "was restarted");
+    else
         text_print(text.text, sizeof text.text,
             "%s without them within %s after they were last seen", cause,
             format_duration(&age, unseen > 1000 ? unseen : 1000));
@@ -513,6 +532,8 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
+    if (node->figures.loading && lost_keys_stands_in(model, index))
+        return LOST_KEYS_NONE;
     if (lost_keys_is_awaited(model, index))
         return LOST_KEYS_UNDECIDED;
     struct lost_keys_fate fate = lost_keys_decide(model, node);

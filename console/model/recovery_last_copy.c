@@ -204,6 +204,33 @@ static bool recovery_is_listed_as_online(
            replica->told_lag_at == primary->figures_at;
 }
 
+/* Redis reports aof_enabled:0 while it loads that file. */
+bool recovery_may_replay_commands(const struct model_node *node)
+{
+    return node->figures.aof != MODEL_AOF_OFF ||
+           strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0;
+}
+
+static bool recovery_loads_missing_keys(
+    const struct model_node *node, const struct model_node *primary)
+{
+    const struct model_figures *own = &node->figures, *its = &primary->figures;
+    bool has_more = own->keys - own->expires > its->keys || own->keys > 2 * its->keys;
+    return its->keys == 0 || primary->has_lost_keys || primary->has_pending_loss ||
+           (has_more && (!recovery_may_replay_commands(node) || !node->replica));
+}
+
+static enum recovery_doubt recovery_judge_former_primary(
+    const struct model *model, const struct model_node *node)
+{
+    int successor = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    return successor != MODEL_NOBODY && model->nodes[successor] != node &&
+                   finding_has_figures(model->nodes[successor]) &&
+                   recovery_loads_missing_keys(node, model->nodes[successor])
+               ? RECOVERY_LIKELY
+               : RECOVERY_NO_DOUBT;
+}
+
 /* Of a snapshot, the primary can lack something only if it has been restarted since. Nothing shows
  * the age of the replica's own files, but their number of keys, or a primary that has itself just
  * started from files, can raise doubt. */
@@ -211,9 +238,11 @@ enum recovery_doubt recovery_judge_loading(const struct model *model, int replic
 {
     enum { RECENT_S = 600, START_S = 5 /* until a node begins to load its files */ };
     const struct model_node *node = model->nodes[replica];
-    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (index == MODEL_NOBODY || !model_node_is_loading(node))
+    if (!model_node_is_loading(node) || node->slot_count > 0)
         return RECOVERY_NO_DOUBT;
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return recovery_judge_former_primary(model, node);
     const struct model_node *primary = model->nodes[index];
     const struct model_figures *own = &node->figures, *its = &primary->figures;
     if (primary->slot_count == 0) /* it learns of a failover only when it has finished */
@@ -225,10 +254,9 @@ enum recovery_doubt recovery_judge_loading(const struct model *model, int replic
     bool is_snapshot = node->syncs || (own->loading_since > 0 && own->uptime > seconds + START_S);
     if (is_snapshot && (recovery_is_listed_as_online(node, primary) || its->uptime > seconds))
         return RECOVERY_NO_DOUBT;
-    if (its->keys == 0 || own->keys - own->expires > its->keys || own->keys > 2 * its->keys ||
-        primary->has_lost_keys || primary->has_pending_loss)
+    if (recovery_loads_missing_keys(node, primary))
         return RECOVERY_LIKELY;
-    bool was_promoted = its->second_offset > 0 && its->backlog_start != its->second_offset;
+    bool was_promoted = its->backlog_start > 0 && its->backlog_start < its->second_offset;
     return is_snapshot || (!was_promoted && its->uptime <= own->uptime + RECENT_S)
                ? RECOVERY_POSSIBLE
                : RECOVERY_NO_DOUBT;

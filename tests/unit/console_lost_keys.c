@@ -439,6 +439,23 @@ Test(console_lost_keys, a_successor_that_lacks_a_database_has_lost_its_keys)
     cr_expect_neq(compare(&loss), LOST_KEYS_LOST, "the replica still has all keys");
 }
 
+Test(console_lost_keys, the_keys_that_redis_has_loaded_beside_an_empty_primary_are_remembered)
+{
+    struct model_event loss;
+    int replica = fake_cluster_find(model, 7005);
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_say(model, 7001,
+        "run_id:b\r\nrdb_last_load_keys_loaded:0\r\nrdb_changes_since_last_save:0\r\naof_enabled:"
+        "0\r\n");
+    outage_set_replica(model, OLD, "redis_version:7.0.15\r\nloading:1\r\naof_enabled:0");
+    cr_expect_eq(
+        lost_keys_find_slot_owner(model, replica), model->nodes[fake_cluster_find(model, 7001)]);
+    cr_expect_eq(lost_keys_compare(model, replica, NULL, 0, &loss), LOST_KEYS_NONE);
+    fake_cluster_set_saving(model, 7005, "", "yes");
+    cr_expect_eq(lost_keys_find_slot_owner(model, replica), model->nodes[replica],
+        "later commands may delete them");
+}
+
 /* 7004 was last seen while 7001 hung. Both still have the second ID of an earlier failover. */
 Test(console_lost_keys, an_earlier_failover_does_not_turn_deletions_into_a_loss)
 {
