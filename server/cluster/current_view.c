@@ -83,3 +83,11 @@ void current_view_put_shard_into_effect(void)
     views.shard_in_effect = view->nodes[view->myself].shard_id;
     pthread_mutex_unlock(&views.mutex);
 }
+
+bool current_view_delays_syncs(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool delays = view != NULL && view->delays_syncs;
+    current_view_release(view);
+    return delays;
+}

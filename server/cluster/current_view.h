@@ -17,5 +17,7 @@ void current_view_publish(struct cluster_view *view);
 struct node_id current_view_shard_in_effect(void);
 /* Puts the ID of the newest view into effect. Called like current_view_publish. */
 void current_view_put_shard_into_effect(void);
+/* The field delays_syncs of the current view; false outside a cluster. Any thread. */
+bool current_view_delays_syncs(void);
 
 #endif

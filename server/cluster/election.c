@@ -457,6 +457,8 @@ void election_check(struct cluster *cluster)
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
         election_log_reason(cluster, NULL);
         election->wait = (struct election_wait){ 0 };
+        if (!election->requested) /* or the next failure would find the delay already over */
+            election_reset(cluster);
         return;
     }
     if (!replication.has_data) {

@@ -106,8 +106,10 @@ void journal_backlog_start(struct journal *journal);
 /* Frees the backlog (repl-backlog-ttl). Also sets a new replication ID, without a second one: the
  * stream may pause from now on, so the old ID and an offset do not identify data any more. */
 void journal_backlog_stop(struct journal *journal);
-/* Advances the offset, unless a reader or the backlog is counting the writes. */
-void journal_skip(struct journal *journal, int64_t bytes);
+/* Without a reader or a backlog, writes don't advance the offset. A primary calls this at both ends
+ * of such a period. It advances the offset by clearly more than PINGs would, so that replicas and
+ * files from before are recognized as outdated. No effect while writes are counted. */
+void journal_mark_gap(struct journal *journal);
 void journal_backlog_resize(struct journal *journal, size_t size); /* shrinks at once */
 struct journal_backlog journal_backlog(const struct journal *journal);
 

@@ -172,11 +172,12 @@ void journal_backlog_stop(struct journal *journal)
     blocks_trim_all(journal);
 }
 
-void journal_skip(struct journal *journal, int64_t bytes)
+void journal_mark_gap(struct journal *journal)
 {
+    enum { GAP = 4096 };
     journal_lock(journal);
     if (journal->chain == NULL)
-        atomic_fetch_add_explicit(&journal->state.offset, bytes, memory_order_release);
+        atomic_fetch_add_explicit(&journal->state.offset, GAP, memory_order_release);
     journal_unlock(journal);
 }
 

@@ -8,7 +8,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-static struct aof *aof; /* set once, by aof_switch_open */
+/* Set once, by aof_switch_open. */
+static struct aof *aof;
+static struct journal *journal;
 
 /* Held while the AOF is being turned on or off. */
 static pthread_mutex_t switch_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -27,9 +29,10 @@ static struct callback *callbacks;
 static unsigned holds;   /* see aof_switch_hold */
 static bool is_off_held; /* one of the jobs has not been started because of them */
 
-void aof_switch_open(struct aof *the_aof)
+void aof_switch_open(struct aof *the_aof, struct journal *the_journal)
 {
     aof = the_aof;
+    journal = the_journal;
 }
 
 static bool aof_switch_try_lock(struct error *error)
@@ -140,6 +143,8 @@ static void aof_switch_off_job(void *arg)
     if (!config_is(CONFIG_APPENDONLY) && !aof_switch_stop(&error))
         log_write(LOG_WARNING, "The append-only file was disabled with an error: %s", error.text);
     aof_switch_start_again();
+    if (journal_offset(journal) > 0 && !(condition_all() & CONDITION_REPLICA))
+        journal_mark_gap(journal);
     pthread_mutex_unlock(&switch_mutex);
     aof_switch_end_job();
 }

@@ -10,7 +10,7 @@
 /* How long turning off the AOF waits for a disk that fails. */
 enum { AOF_STOP_MS = 10 * 1000 };
 
-void aof_switch_open(struct aof *aof);
+void aof_switch_open(struct aof *aof, struct journal *journal);
 
 /* For CONFIG SET appendonly yes, and no. Do not block. Turning on is refused while the AOF is being
  * turned off. Turning off is done by a background job, which checks first whether appendonly is

@@ -657,7 +657,7 @@ static bool persistence_open_aof(struct error *error)
     aof = aof_create(&options, journal, error);
     free(dirname);
     free(filename);
-    aof_switch_open(aof);
+    aof_switch_open(aof, journal);
     return aof != NULL;
 }
 

@@ -186,11 +186,8 @@ static void psync_take_connection(struct session *session)
 /* A replica that names a history of this node has nothing to lose by continuing it. */
 static bool psync_must_wait(const struct psync *psync)
 {
-    const struct cluster_view *view = current_view_hold();
-    bool delays = view != NULL && view->delays_syncs;
-    current_view_release(view);
     struct journal_history history = journal_history(replicas_journal());
-    return delays &&
+    return current_view_delays_syncs() &&
            (strcmp(psync->id, history.second_id) != 0 || psync->offset > history.second_offset);
 }
 

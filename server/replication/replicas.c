@@ -4,6 +4,7 @@
 #include "server/replication/replicas.h"
 
 #include "common/memory.h"
+#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/net/connection.h"
 #include "server/persistence/persistence.h"
@@ -233,11 +234,6 @@ bool replicas_snapshot_in_progress(void)
     return any;
 }
 
-/* Without a backlog or an append-only file, writes don't advance the offset. It is advanced at both
- * ends of such a period instead, by clearly more than PINGs would, so that replicas and files from
- * before are recognized as outdated. */
-enum { UNCOUNTED_BYTES = 4096 };
-
 bool replicas_attach(struct replica *replica, struct error *error)
 {
     pthread_mutex_lock(&mutex);
@@ -249,7 +245,7 @@ bool replicas_attach(struct replica *replica, struct error *error)
          * different replication ID, so that no replica tries to continue from there. */
         if (!journal_backlog(journal).active) {
             if (journal_offset(journal) > 0)
-                journal_skip(journal, UNCOUNTED_BYTES);
+                journal_mark_gap(journal);
             journal_history_renew(journal);
             journal_backlog_start(journal);
         }
@@ -532,14 +528,17 @@ static bool replicas_is_ping_due(int64_t now)
     return now - replicas.ping_ms >= period;
 }
 
+/* A replica that is loading will need the replication ID of the file that this node has loaded. */
 static void replicas_stop_unused_backlog(int64_t now)
 {
+    if (replicas.empty_since != 0 && current_view_delays_syncs())
+        replicas.empty_since = now;
     int64_t ttl = config_number(CONFIG_REPL_BACKLOG_TTL) * 1000;
     if (ttl == 0 || replicas.empty_since == 0 || now - replicas.empty_since < ttl ||
         !journal_backlog(journal).active)
         return;
     journal_backlog_stop(journal);
-    journal_skip(journal, UNCOUNTED_BYTES);
+    journal_mark_gap(journal);
     log_write(LOG_NOTICE,
         "Replication backlog freed after %lld seconds without replicas (repl-backlog-ttl)",
         (long long)(ttl / 1000));

@@ -80,8 +80,7 @@ static uint64_t replication_find_snapshot_offset(void)
     return offset > 0 ? (uint64_t)offset : offset == 0;
 }
 
-/* An append-only file may lack PINGs at the end of the stream. An RDB file with the offset of a
- * snapshot may be older, because writes are not always counted. */
+/* An append-only file may lack PINGs at the end of the stream. */
 static uint64_t replication_find_loaded_offset(void)
 {
     struct node_id provisional = data_set_provisional();
@@ -90,7 +89,7 @@ static uint64_t replication_find_loaded_offset(void)
         return 0;
     if (aof >= 0)
         return (uint64_t)aof + LOST_DATA_CONTROL_BYTES;
-    return rdb > 0 ? (uint64_t)rdb - 1 : 0;
+    return rdb > 0 ? (uint64_t)rdb : rdb == 0;
 }
 
 struct cluster_replication replication_for_cluster(void)
@@ -117,7 +116,7 @@ struct cluster_replication replication_for_cluster(void)
         .snapshot_offset = replication_find_snapshot_offset(),
         .primary_may_have_restarted = full_sync_primary_may_have_restarted(),
         .loaded_offset = replication_find_loaded_offset(),
-        .primary_lost_data = status.primary_lost_data,
+        .primary_lost_data = status.primary_lost_data && !role_follow_is_pending(),
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
         .online_replicas = (unsigned)replicas_count(0).online };

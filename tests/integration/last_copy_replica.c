@@ -443,7 +443,6 @@ Test(last_copy_replica, primary_with_all_its_data_does_not_wait_for_a_loading_re
     struct cluster *cluster = start_with_cut_off_replica();
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     begin_slow_load(replica);
-    cluster_fill(cluster, "{06S}", KEYS); /* the file has a higher offset than the snapshot */
     node_expect(primary, "OK", "SAVE");
     node_kill(primary);
     node_restart(primary);
@@ -523,17 +522,25 @@ Test(last_copy_replica, primary_that_starts_empty_twice_is_replaced_at_offset_0,
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
 }
 
+/* The shard has just had a failover, which must leave no scheduled election behind. */
 Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_snapshot, LONG_TEST)
 {
-    struct cluster *cluster =
-        cluster_start(3, 0, "repl-backlog-size 16kb\nrepl-diskless-sync-delay 0\n");
-    struct node *primary = cluster->nodes[0], *replicas[2];
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct node *first = cluster->nodes[0], *added[2];
     for (int i = 0; i < 2; i++) {
-        replicas[i] = cluster_add_node(cluster, NULL);
-        cluster_meet_node(cluster, replicas[i]);
-        node_expect(replicas[i], "OK", "CLUSTER REPLICATE %s", node_id(primary));
+        added[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, added[i]);
+        node_expect(added[i], "OK", "CLUSTER REPLICATE %s", node_id(first));
     }
+    node_expect(first, "OK", "SET {06S}0 first");
     cluster_wait_ok(cluster, 20000);
+    node_kill(first);
+    node_restart(first);
+    wait_until(20000, node_has_role(first, "slave"));
+    cluster_wait_ok(cluster, 20000);
+    int winner = node_has_role(added[1], "master");
+    struct node *primary = added[winner], *replicas[] = { first, added[!winner] };
+    node_expect(primary, "OK", "CONFIG SET repl-backlog-size 16kb");
     disconnect_replica(replicas[0], primary);
     node_expect(primary, "OK", "SET {06S}0 old");
     disconnect_replica(replicas[1], primary);
@@ -541,6 +548,8 @@ Test(last_copy_replica, outdated_replica_waits_for_a_sibling_that_is_loading_a_s
         cluster_fill(cluster, "{06S}", KEYS);
     begin_slow_load(replicas[0]);
     node_kill(primary);
+    node_expect(replicas[1], "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    node_restart(primary);
     wait_until(20000, node_log_has(replicas[1], "Waiting for another replica"));
     assert_for(8000, node_has_role(replicas[1], "slave")); /* longer than an election */
     node_expect(replicas[0], "OK", "CONFIG SET key-load-delay 0");
