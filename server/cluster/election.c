@@ -455,10 +455,8 @@ void election_check(struct cluster *cluster)
         return;
     }
     if (!election_is_possible(cluster) || !election_is_wanted(cluster, &replication)) {
-        election_log_reason(cluster, NULL);
-        election->wait = (struct election_wait){ 0 };
-        if (!election->requested) /* or the next failure would find the delay already over */
-            election_reset(cluster);
+        election_reset(
+            cluster); /* or the next failure would continue it, without regard to ranks */
         return;
     }
     if (!replication.has_data) {

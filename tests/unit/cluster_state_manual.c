@@ -222,6 +222,31 @@ Test(cluster_state_manual, a_manual_failover_that_cannot_succeed_ends_after_its_
     sim_free(sim);
 }
 
+Test(cluster_state_manual, a_later_failure_does_not_continue_an_abandoned_election)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .seed = 1,
+        .nodes = 9,
+        .primaries = 3,
+        .node_timeout = 15000,
+        .delay_max = 5,
+        .migration_barrier = 2 });
+    unsigned best = 3, outdated = 6;
+    sim_form(sim);
+    sim_cut(sim, outdated, 1, true);
+    sim_cut(sim, outdated, 2, true);
+    fail_over(sim, outdated, CLUSTER_FAILOVER_FORCE);
+    sim_run(sim, CLUSTER_FAILOVER_TIMEOUT + 500);
+    cr_assert(sim_owns_slots(sim, 0));
+    cr_assert_not(sim_cluster(sim, outdated)->election.requested);
+    sim_isolate(sim, outdated);
+    sim_run(sim, 500);
+    sim_kill(sim, 0);
+    sim_heal(sim);
+    cr_assert(sim_offset(sim, outdated) < sim_offset(sim, best));
+    cr_assert(sim_run_until(sim, node_leads, &best, 60000));
+    sim_free(sim);
+}
+
 Test(cluster_state_manual, force_needs_no_primary_and_takeover_no_other_node)
 {
     struct sim *sim = sim_create_formed(6, 3, 9);
