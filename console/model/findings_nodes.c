@@ -278,7 +278,7 @@ static void findings_find_loading(
                 "run slotctl check with another node now: if this one is a primary, its replicas "
                 "may replace their keys with whatever it loads");
         else
-            finding_advise(finding, "%swait: it resumes replication when it has loaded its data",
+            finding_advise(finding, "%swait until it has loaded its data",
                 node->replica || model_node_is_slotd(node)
                     ? ""
                     : "if it was a primary, and keys may have been lost in its failover, copy its "

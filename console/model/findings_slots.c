@@ -214,10 +214,7 @@ static void findings_advise_takeover(
         findings_advise_successor(finding, model, index, successor);
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
              (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
-        finding_advise(finding,
-            "%s: it may have the last copy of the keys. Don't restart %s or %s until then",
-            recovery_advise_on_loading(model, loading).text, finding_node_name(model, loading).text,
-            finding->name);
+        recovery_advise_during_load(model, index, loading, finding->advice, sizeof finding->advice);
     else if (primary->address.port == 0)
         findings_advise_nameless(finding, model, index, &recovery);
     else if (primary->contact == MODEL_NOT_ASKED)

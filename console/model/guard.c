@@ -208,9 +208,10 @@ static bool guard_check_last_copy(const struct model *model, int primary, struct
 {
     int holder = recovery_find_last_copy(model, primary),
         unknown = model_find_replica(model, primary, recovery_has_unknown_data);
-    int loading = model_find_loading_replica(model, primary);
-    if (loading != MODEL_NOBODY && recovery_may_load_last_copy(model, loading))
-        return recovery_fail_loading(model, loading, error);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->shard == model->nodes[primary]->shard &&
+            recovery_may_load_last_copy(model, i))
+            return recovery_fail_loading(model, i, error);
     if (holder == MODEL_NOBODY && unknown != MODEL_NOBODY &&
         !model_node_is_lost(model->nodes[primary]))
         return guard_check_comparable(model, unknown, error);

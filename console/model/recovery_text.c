@@ -618,15 +618,32 @@ static int recovery_find_loading(const struct model *model, const struct recover
     return MODEL_NOBODY;
 }
 
+/* Either node may have more: the replica may be loading its own files, or a snapshot that lacks the
+ * primary's last writes. */
+void recovery_advise_during_load(
+    const struct model *model, int primary, int replica, char *text, size_t size)
+{
+    struct finding_text lost = finding_node_name(model, primary),
+                        loading = finding_node_name(model, replica);
+    size_t len = 0;
+    if (recovery_disk_of(model->nodes[primary]) != RECOVERY_DISK_EMPTY)
+        len = text_print(text, size,
+            "copy the files of %s: they may have writes that %s lacks, and that node can be "
+            "elected once it has loaded its data. If %s was writing a complete append-only file, "
+            "copy "
+            "the files of %s, too, and start %s now with appendonly yes. Otherwise, ",
+            lost.text, loading.text, lost.text, loading.text, lost.text);
+    text_print(text + len, size - len,
+        "%s: it may have the last copy of the keys. Don't restart %s or %s until then",
+        recovery_advise_on_loading(model, replica).text, loading.text, lost.text);
+}
+
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
     int loading = recovery_find_loading(model, recovery);
     if (loading != MODEL_NOBODY) {
-        text_print(text, size,
-            "wait until %s has loaded its data, which may be the newest, and then run slotctl "
-            "check again. Don't start %s until then",
-            finding_node_name(model, loading).text, finding_node_name(model, primary).text);
+        recovery_advise_during_load(model, primary, loading, text, size);
         return;
     }
     struct recovery_backup backup = recovery_backup_describe_all(model, primary, recovery);

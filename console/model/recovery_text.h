@@ -9,6 +9,9 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 /* What to do about a replica that may be loading the last copy. Only slotd compares its keys with
  * those of its primary before it synchronizes. */
 struct finding_text recovery_advise_on_loading(const struct model *model, int replica);
+/* Writes the advice for a lost primary whose replica is still loading its data. */
+void recovery_advise_during_load(
+    const struct model *model, int primary, int replica, char *text, size_t size);
 /* Sets the refusal for a replica for which recovery_may_load_last_copy is true. Returns false. */
 bool recovery_fail_loading(const struct model *model, int replica, struct error *error);
 /* For a replica with model_node_has_skipped_writes(), and what to do about it. */

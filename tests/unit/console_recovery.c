@@ -311,7 +311,10 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
     fake_cluster_kill(model, 7001);
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "copy the files of 7005 now") == advice, "%s", advice);
+    cr_expect(strstr(advice, "copy the files of 7001") == advice &&
+                  strstr(advice, "start 7001 now") &&
+                  strstr(advice, "Otherwise, copy the files of 7005 now"),
+        "%s", advice);
     struct plan plan;
     struct error error;
     cr_expect_not(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
