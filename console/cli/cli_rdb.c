@@ -35,6 +35,7 @@ bool cli_rdb_open(struct cli_rdb *file, const char *path, bool with_digest, stru
     snprintf(file->path, sizeof file->path, "%s", path);
     snprintf(file->name, sizeof file->name, "%.255s", slash != NULL ? slash + 1 : path);
     file->fd = open(path, O_RDONLY | O_CLOEXEC);
+    file->open_error = file->fd < 0 ? errno : 0;
     if (file->fd < 0 || fstat(file->fd, &info) != 0)
         return error_set(error, "%s: %s", path, strerror(errno));
     file->size = (uint64_t)info.st_size;

@@ -10,6 +10,7 @@ enum { CLI_RDB_DIGEST_MAX = 65 }; /* SHA-256 as text, with the final zero */
 struct cli_rdb {
     char path[PATH_MAX];
     int fd;                       /* -1: not open */
+    int open_error;               /* errno, if it could not be opened */
     uint64_t size;                /* bytes */
     int64_t modified_ns;          /* its modification time */
     struct rdb_reader reader;     /* for rdb_skip_value and rdb_skip_to_payload */

@@ -7,6 +7,7 @@
 #include "console/cli/restore.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -162,8 +163,10 @@ static void restore_check_file(struct restore *restore, struct restore_file *fil
     char digest[CLI_RDB_DIGEST_MAX];
     struct format count;
     int64_t keys = 0;
-    bool ok = cli_rdb_open(&input, file->path, true, &error) &&
-              restore_check_records(restore, file, &input, &keys, &error);
+    bool ok = cli_rdb_open(&input, file->path, true, &error);
+    if (input.fd < 0 && input.open_error != ENOENT) /* the file may well be intact */
+        snprintf(restore->there.failure, sizeof restore->there.failure, "%.390s", error.text);
+    ok = ok && restore_check_records(restore, file, &input, &keys, &error);
     if (ok && restore->there.failure[0] == '\0') {
         ok = cli_rdb_digest(&input, digest, &error);
         restore->checksum = crc64(restore->checksum, digest, ok ? strlen(digest) : 0);

@@ -368,6 +368,13 @@ Test(console_restore, damaged_files_are_found_before_anything_is_written)
     cr_expect_eq(slotctl("-p %d restore %s --yes --partial", node_port(one), scratch_path("b")), 1);
     cr_expect(slotctl_printed("proto-max-bulk-len"), "the large value: %s", slotctl_output);
     cr_expect_gt(node_integer(one, "DBSIZE"), 600);
+    const char *loop = scratch_path("b/shard-B.rdb"), *aside = scratch_path("aside");
+    cr_assert(rename(loop, aside) == 0 && symlink(loop, loop) == 0);
+    cr_expect(slotctl("-p %d restore %s --dry-run --missing --partial", node_port(one),
+                  scratch_path("b")) != 0 &&
+                  slotctl_printed("symbolic links") && !slotctl_printed("can be read"),
+        "%s", slotctl_output);
+    cr_assert_eq(rename(aside, loop), 0);
 
     rename(scratch_path("b/backup.json"), scratch_path("b/backup.json.part"));
     cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), scratch_path("b")), 2);
