@@ -626,8 +626,15 @@ void recovery_advise_during_load(
     struct finding_text lost = finding_node_name(model, primary),
                         loading = finding_node_name(model, replica);
     size_t len = 0;
-    if (recovery_disk_of(model->nodes[primary]) != RECOVERY_DISK_EMPTY)
+    if (recovery_may_be_running(model->nodes[primary]))
         len = text_print(text, size,
+            "don't kill %s if it only hangs or is cut off: keys may exist only in its memory. Get "
+            "it "
+            "to answer before %s has loaded its data and is elected; CONFIG SET "
+            "cluster-replica-no-failover yes on that node gives you more time. If %s has stopped, ",
+            lost.text, loading.text, lost.text);
+    if (recovery_disk_of(model->nodes[primary]) != RECOVERY_DISK_EMPTY)
+        len += text_print(text + len, size - len,
             "copy the files of %s: they may have writes that %s lacks, and that node can be "
             "elected once it has loaded its data. If %s was writing a complete append-only file, "
             "copy "

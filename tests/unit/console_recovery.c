@@ -315,6 +315,10 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
                   strstr(advice, "start 7001 now") &&
                   strstr(advice, "Otherwise, copy the files of 7005 now"),
         "%s", advice);
+    model->nodes[fake_cluster_find(model, 7001)]->contact = MODEL_NO_ANSWER;
+    fake_cluster_update(model);
+    advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "don't kill 7001 if it only hangs") == advice, "%s", advice);
     struct plan plan;
     struct error error;
     cr_expect_not(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
