@@ -173,7 +173,8 @@ int recovery_find_last_copy(const struct model *model, int primary);
 enum recovery_doubt { RECOVERY_NO_DOUBT, RECOVERY_POSSIBLE, RECOVERY_LIKELY };
 enum recovery_doubt recovery_judge_loading(const struct model *model, int replica);
 bool recovery_may_load_last_copy(const struct model *model, int replica); /* there is any doubt */
-/* Whether a loading node uses an append-only file, which may have more keys halfway than at its end. */
+/* Whether a loading node uses an append-only file, which may have more keys halfway than at its
+ * end. */
 bool recovery_may_replay_commands(const struct model_node *node);
 /* Whether the primary serves no clients, and has a replica that is loading its data and will then
  * take over if it has more. */
