@@ -158,6 +158,11 @@ static void import_check_replica(struct import *import, struct client_node *prim
             "in that cluster now; if nobody needs them, stop the replica",
             address);
         import_keep_failure(import, error.text);
+    } else if (reply_field_number(info, "loading", 0) != 0) {
+        error_set(&import->caveat,
+            "replica %s is still loading its data, so slotctl can't tell whether it has keys that "
+            "its primary lacks; these would not be copied",
+            address);
     }
     freeReplyObject(reply);
 }

@@ -618,6 +618,26 @@ static int recovery_find_loading(const struct model *model, const struct recover
     return MODEL_NOBODY;
 }
 
+/* The backups of the primary's other replicas, which follow whichever node wins. */
+static struct recovery_backup recovery_describe_other_replicas(
+    const struct model *model, int primary, int loading)
+{
+    struct recovery_holder holders[MODEL_REPLICAS_MAX];
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
+    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0, found = 0;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *node = model->nodes[replicas[r]];
+        bool is_running = model_node_responds(node);
+        bool may_have_keys =
+            is_running ? node->figures.keys != 0 || node->figures_at == 0 || node->figures.loading
+                       : recovery_may_have_data(model, node);
+        if (replicas[r] != loading && may_have_keys)
+            holders[found++] = (struct recovery_holder){ replicas[r],
+                is_running ? RECOVERY_IN_MEMORY : RECOVERY_ON_DISK };
+    }
+    return recovery_backup_describe(model, holders, found);
+}
+
 /* Either node may have more: the replica may be loading its own files, or a snapshot that lacks the
  * primary's last writes. */
 void recovery_advise_during_load(
@@ -625,9 +645,11 @@ void recovery_advise_during_load(
 {
     struct finding_text lost = finding_node_name(model, primary),
                         loading = finding_node_name(model, replica);
-    size_t len = 0;
+    struct recovery_backup others = recovery_describe_other_replicas(model, primary, replica);
+    size_t len =
+        others.text[0] != '\0' ? text_print(text, size, "first %s. Then ", others.text) : 0;
     if (recovery_may_be_running(model->nodes[primary]))
-        len = text_print(text, size,
+        len += text_print(text + len, size - len,
             "don't kill %s if it only hangs or is cut off: keys may exist only in its memory. Get "
             "it "
             "to answer before %s has loaded its data and is elected; CONFIG SET "

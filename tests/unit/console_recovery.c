@@ -311,14 +311,15 @@ Test(console_recovery, a_replica_that_is_loading_is_not_judged_by_the_keys_that_
     fake_cluster_kill(model, 7001);
     fake_cluster_update(model);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "copy the files of 7001") == advice &&
+    cr_expect(strstr(advice, "first copy the files of 7004") == advice &&
+                  strstr(advice, "Then copy the files of 7001") &&
                   strstr(advice, "start 7001 now") &&
                   strstr(advice, "Otherwise, copy the files of 7005 now"),
         "%s", advice);
     model->nodes[fake_cluster_find(model, 7001)]->contact = MODEL_NO_ANSWER;
     fake_cluster_update(model);
     advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "don't kill 7001 if it only hangs") == advice, "%s", advice);
+    cr_expect(strstr(advice, "Then don't kill 7001 if it only hangs") != NULL, "%s", advice);
     struct plan plan;
     struct error error;
     cr_expect_not(plan_failover_lossy(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_TAKEOVER,
@@ -340,6 +341,9 @@ Test(console_recovery, a_replica_is_outdated_if_a_sibling_has_already_loaded_mor
     cr_expect_not_null(strstr(error.text, "7004 is still loading"), "%s", error.text);
     fake_cluster_say(model, 7004, "role:slave\r\nloading:1\r\ndb0:keys=9000,expires=0\r\n");
     cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_OLD_COPY);
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "first run SAVE on 7005"), "%s", advice);
 }
 
 Test(console_recovery, a_last_copy_is_protected_while_it_is_still_loading)
