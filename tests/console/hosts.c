@@ -309,6 +309,19 @@ Test(console_hosts, no_rollback_makes_a_source_with_a_full_disk_exit, VARIANT_TE
 }
 
 /* It has the only copy of these keys. */
+static int64_t count_pongs(struct node *node)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), "cluster_stats_messages_pong_received");
+}
+
+/* In a new cluster, Valkey saves its nodes.conf for the first few messages of each node, and would
+ * exit if the disk were full by then. */
+static void wait_for_gossip(struct node *node)
+{
+    int64_t pongs = count_pongs(node) + 2 * cluster->count;
+    wait_until(20000, count_pongs(node) >= pongs);
+}
+
 Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARIANT_TEST)
 {
     setenv("SERVER", node_find_peer("valkey"), 1);
@@ -318,6 +331,7 @@ Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARI
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "{06S}", 100);
     wait_until(20000, node_in_sync(full, primary));
+    wait_for_gossip(full);
     node_expect(primary, "*", "EVAL redis.set_repl(redis.REPL_NONE)redis.call('flushall') 0");
     node_expect(full, "OK", "CONFIG SET dir %s", disk);
     small_disk_fill(disk);
