@@ -155,7 +155,8 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         cli_print(cli, "function libraries: %zu restored, %zu already existed%s%s\n", loaded, known,
             refused.count > 0 ? "; refused: " : "", refused.names);
     if (differing.count > 0)
-        cli_print(cli, "the cluster keeps its own, different version of: %s\n", differing.names);
+        cli_print(
+            cli, "function libraries that differ and were not replaced: %s\n", differing.names);
     return keys->failure[0] == '\0';
 }
 

@@ -40,7 +40,7 @@ struct cli_room {
  * the share of the keys that is known to be new to the cluster: --yes is refused if these alone
  * don't fit. */
 int cli_room_announce(struct cli_room *room, double certain);
-/* Only the part of that which compares the clocks. Returns an exit code. */
+/* Only the clock check of cli_room_announce. Returns an exit code. */
 int cli_room_check_clocks(const struct cli_room *room);
 /* To be called before the first write. */
 void cli_room_begin(struct cli_room *room);

@@ -106,7 +106,7 @@ static bool import_lacks_json(struct client_node *node)
 }
 
 /* Whether a disconnected replica has more than twice as many keys as its primary, or may have when
- * it has loaded them. Valkey calls itself a primary until then. */
+ * it has loaded them. Valkey reports the role master until then. */
 static bool import_is_last_copy(struct client_node *primary, struct bytes replica_info)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, info;
@@ -142,8 +142,7 @@ static void import_check_replica(struct import *import, struct client_node *prim
         if (!(node->flags & (NODE_PFAIL | NODE_FAIL)))
             error_set(&import->caveat,
                 "replica %s did not answer INFO, so slotctl can't tell whether it has keys%s that "
-                "its "
-                "primary lacks; these would not be copied",
+                "its primary lacks; these would not be copied",
                 address, lacks_json ? " or JSON documents" : "");
     } else if (lacks_json && reply_field_number(info, "json_used", 0) != 0) {
         error_set(&error,

@@ -263,7 +263,7 @@ static struct finding_text capacity_advise_on_databases(
             name.text, how, keys.text);
     else
         text_print(text.text, sizeof text.text,
-            "%srestart %s %s, and without its data files, so that it copies all keys again",
+            "%srestart %s %s, after moving its data files away, so that it copies all keys again",
             is_covered
                 ? ""
                 : "it may have the last copy of some keys, so first run SAVE on it, and copy its "

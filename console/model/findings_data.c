@@ -58,8 +58,8 @@ static void findings_find_damaged_state(
     if (model->damaged_file[0] == '\0')
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "one of slotctl's state files was damaged. It may have recorded a loss of keys, or a node "
-        "that has the only copy of some keys");
+        "one of slotctl's state files was damaged. It may have recorded lost keys, or a node with "
+        "keys that exist nowhere else");
     finding->once = true;
     finding_advise(finding,
         "check whether each shard has as many keys as you expect. The file was saved as %s, and "

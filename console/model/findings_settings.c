@@ -68,7 +68,8 @@ static void findings_find_other_settings(
         else if (s == SETTING_DATABASES)
             finding_advise(finding,
                 "raise it in the configuration files, and run slotctl backup. Then restart the "
-                "nodes with slotctl rolling, or as replica-too-small advises if that is listed");
+                "nodes with slotctl rolling. If replica-too-small is listed, follow its advice "
+                "first");
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
         if (setting_is_secret(s) || s == SETTING_DATABASES)

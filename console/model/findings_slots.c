@@ -363,9 +363,8 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
     else
         finding_advise(finding,
             "to keep these writes, save the data of %s first: redis-cli -h %s -p %u --rdb FILE, "
-            "and "
-            "later slotctl restore FILE --missing for new keys, and --replace --match PATTERN for "
-            "changed ones. Then restore its access to the cluster bus ports of the other nodes",
+            "and later slotctl restore FILE --missing for new keys, and --replace --match PATTERN "
+            "for changed ones. Then restore its access to the cluster bus ports of the other nodes",
             name.text, address->ip, address->port);
 }
 

@@ -168,11 +168,11 @@ bool recovery_is_restart_certain(
     const struct model_node *primary, const struct model_node *replica);
 /* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
-/* Whether the replica is still loading its data, which its running primary, or the successor of
- * its primary, may lack. */
+/* How likely it is that a node that is still loading has keys that the shard's running primary
+ * lacks. The node may be a replica or a former primary. */
 enum recovery_doubt { RECOVERY_NO_DOUBT, RECOVERY_POSSIBLE, RECOVERY_LIKELY };
 enum recovery_doubt recovery_judge_loading(const struct model *model, int replica);
-bool recovery_may_load_last_copy(const struct model *model, int replica); /* there is any doubt */
+bool recovery_may_load_last_copy(const struct model *model, int replica); /* possible or likely */
 /* Whether a loading node uses an append-only file, which may have more keys halfway than at its
  * end. */
 bool recovery_may_replay_commands(const struct model_node *node);

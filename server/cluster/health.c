@@ -15,8 +15,8 @@
  * be down, and Redis refuses for two node timeouts after an earlier failover.
  *
  * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
- * offset would not show that it has less. The first moment after the start is kept free, too, until
- * such a replica has had time to announce itself.
+ * offset would not show that it has less. With several replicas, snapshots are also refused just
+ * after the start, until such a replica has had time to announce itself.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). For that it must

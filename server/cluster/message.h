@@ -41,7 +41,7 @@ enum message_flag { /* the message flags of the header */
     /* PING, PONG, MEET: the sender understands envelopes and brief gossip (links.c). */
     MESSAGE_COMPACT = 64,
     /* PING: a primary asks its replica not to stand for election. PONG: the replica promises that
-     * (lease.c). AUTH_REQUEST: a replica wants no vote yet, but its shard must keep waiting
+     * (lease.c). AUTH_REQUEST: a replica wants no vote yet, but its primary and siblings must wait
      * (election.c). */
     MESSAGE_NO_ELECTION = 128,
 };

@@ -73,7 +73,7 @@ void data_set_set_foreign(bool foreign);
  * never. A replica that has been connected since then has a more recent time. Any thread. */
 int64_t data_set_current_ms(void);
 /* The same time for a replica that is disconnected now; otherwise 0. Files record it, because their
- * own time would make outdated data look recent. Any thread. */
+ * modification time would make outdated data look recent. Any thread. */
 int64_t data_set_contact_ms(void);
 void data_set_set_contact_ms(int64_t unix_ms);
 /* This node is the primary, and serves clients. `serves` false: not any more. */

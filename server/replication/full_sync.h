@@ -38,9 +38,9 @@ void full_sync_tick(void);
 /* The replication offset of a snapshot that has arrived, and is about to replace the data; -1 if
  * there is none. Any thread. */
 int64_t full_sync_arrived_offset(void);
-/* The primary has reconnected to the cluster bus; whether it has done so since the last full sync
- * began. Any thread. */
+/* Call this when the primary has reconnected to the cluster bus. Any thread. */
 void full_sync_note_reconnection(void);
+/* Whether that has happened since the last full sync began. Any thread. */
 bool full_sync_primary_may_have_restarted(void);
 /* Appends the INFO fields last_copy_*, if this process has saved a copy of its keys. Any
  * thread. */

@@ -183,7 +183,7 @@ static void psync_take_connection(struct session *session)
     connection_stream_ready(session);
 }
 
-/* A replica that names a history of this node has nothing to lose by continuing it. */
+/* A replica is exempt if this node's RDB file has all its writes. */
 static bool psync_must_wait(const struct psync *psync)
 {
     struct journal_history history = journal_history(replicas_journal());
