@@ -9,6 +9,7 @@
 #include "console/operation/shard_letters.h"
 #include "console/tui/tui.h"
 #include <nss.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -250,12 +251,19 @@ static bool main_take_cluster(
     return cli_config_take(options, name + 1, error);
 }
 
+/* A file that exceeds `ulimit -f` is an error like a full disk. Unlike SIG_IGN, a handler isn't
+ * inherited by the programs that slotctl starts. */
+static void main_on_file_limit(int number)
+{
+}
+
 int main(int argc, char **argv)
 {
     struct cli_options options;
     struct error error;
     int at = 1;
     main_avoid_modules();
+    signal(SIGXFSZ, main_on_file_limit);
     if (argc > 1 && strcmp(argv[1], "--complete") == 0) /* conf/slotctl.*-completion */
         return main_complete(argc - 2, argv + 2);
     if (argc > 1 && strcmp(argv[1], "--print-man") == 0) /* make install */

@@ -269,7 +269,6 @@ Test(console_restore_interrupted, a_restore_without_a_state_directory_warns_of_a
 Test(console_restore_interrupted, a_restore_stops_if_it_cannot_save_its_progress, LONG_TEST)
 {
     struct node *node = node_start_owner("%s", at_once);
-    signal(SIGXFSZ, SIG_IGN);
     pid_t pid = suspend_restore(node);
     cr_assert_eq(prlimit(pid, RLIMIT_FSIZE, &(struct rlimit){ 2000, 2000 }, NULL), 0);
     kill(pid, SIGCONT);
