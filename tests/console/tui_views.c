@@ -421,6 +421,7 @@ Test(tui_views, killed_operations_go_on, VARIANT_TEST)
     terminal_wait(terminal, SHOW_MS, "3 nodes  16384 slots");
     press(terminal, "8", "1 unfinished operation");
     press(terminal, "r", "finish 1: move 300 slots");
+    terminal_wait(terminal, SHOW_MS, "undo 1");
     press(terminal, "Enter", "Run this plan?");
     press(terminal, "Down Enter", "keys moved in");
     terminal_wait(terminal, SHOW_MS, "  done");
@@ -428,6 +429,25 @@ Test(tui_views, killed_operations_go_on, VARIANT_TEST)
     press(terminal, "Escape", "resume 1");
     terminal_wait_gone(terminal, SHOW_MS, "unfinished operation");
     quit(terminal);
+}
+
+Test(tui_views, undo_is_not_offered_for_an_import, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", ""), *source = node_start("%s", "");
+    node_expect(source, "OK", "SET key 1");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t import = slotctl_start("/dev/null",
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source)));
+    wait_until(SHOW_MS, node_info_number(node, "blocked_clients") > 0);
+    kill(import, SIGKILL);
+    waitpid(import, NULL, 0);
+    struct terminal *terminal =
+        terminal_start(100, 30, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384 slots");
+    press(terminal, "8", "1 unfinished operation");
+    press(terminal, "r", "finish 1: ");
+    cr_expect_not(terminal_shows(terminal, "undo 1"));
+    terminal_end(terminal);
 }
 
 /* The events of the file that the only cluster has. */
