@@ -473,12 +473,12 @@ bool persistence_reload_aof(struct error *error)
 
 /* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION
  * LOAD. Those are no reason for a replica with more data to give up (replication/lost_data.c). */
-static bool persistence_has_served(void)
+static uint64_t persistence_count_served_changes(void)
 {
     const struct cluster_view *view = current_view_hold();
     bool has_served = view == NULL || !view->starting;
     current_view_release(view);
-    return has_served;
+    return has_served ? rdb_save_figures().changes_since_load : 0;
 }
 
 static void persistence_info(struct buffer *out)
@@ -516,8 +516,9 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
-    buffer_printf(out, "changes_since_load:%llu\r\n",
-        persistence_has_served() ? (unsigned long long)saves.changes_since_load : 0);
+    buffer_printf(out, "loaded_unreplicated_time:%lld\r\n", (long long)data_set_unreplicated_ms());
+    buffer_printf(
+        out, "changes_since_load:%llu\r\n", (unsigned long long)persistence_count_served_changes());
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");
@@ -559,6 +560,26 @@ static void persistence_add_functions(struct rdb_preamble *preamble)
     preamble->function_count = libraries.count;
 }
 
+static atomic_bool has_replicated; /* any thread */
+
+void persistence_note_replication(void)
+{
+    atomic_store(&has_replicated, true);
+}
+
+/* See data_set_unreplicated_ms. The time never reaches a replica, whose clock may differ. Writes to
+ * provisional data don't count, because the data that the primary has lost takes precedence. */
+static int64_t persistence_find_unreplicated_ms(void)
+{
+    struct node_id provisional = data_set_provisional();
+    if (atomic_load(&has_replicated) || !config_is(CONFIG_CLUSTER_ENABLED) ||
+        node_id_is_set(&provisional))
+        return 0;
+    if (persistence_count_served_changes() == 0)
+        return data_set_unreplicated_ms();
+    return clock_unix_ms() - (clock_monotonic_ms() - atomic_load(&loaded_ms));
+}
+
 static void persistence_fill_preamble(void *context, struct rdb_preamble *preamble)
 {
     static struct journal_history history; /* the snapshotter's thread alone */
@@ -568,6 +589,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_offset = journal_offset(journal);
     preamble->keeps_offset = preamble->repl_offset > 0 && !(condition_all() & CONDITION_REPLICA);
     preamble->contact_ms = data_set_contact_ms();
+    preamble->unreplicated_ms = persistence_find_unreplicated_ms();
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
     file_shard_begin_snapshot(preamble);

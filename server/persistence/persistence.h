@@ -52,4 +52,7 @@ bool persistence_rewrite_aof(bool *scheduled, struct error *error);
  * be called: background jobs may be at work until the process ends. */
 bool persistence_close(struct error *error);
 
+/* Call this before a replica attaches, or this node becomes one. Any thread. */
+void persistence_note_replication(void);
+
 #endif

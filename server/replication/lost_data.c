@@ -13,7 +13,8 @@
  * If the primary has started just now, or no client has written to it since, this replica takes its
  * place. (A primary that has loaded nothing may have taken writes for some time, as long as they
  * are clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
- * primary stays, and the replica saves a copy of its data.
+ * primary stays, and the replica saves a copy of its data. That remains so if the primary saves
+ * these writes to an RDB file, and restarts again.
  *
  * When in doubt, the replica also just saves a copy. It takes over from a primary with a shorter
  * append-only file only if that primary can't have begun another stream unnoticed: the replica was
@@ -122,6 +123,8 @@ struct lost_data_answer {
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
+    bool
+        has_newer_file; /* its RDB file has writes of a later process than this node has followed */
     /* It has provisional data of another origin, and clearly fewer keys, and this node is not
      * known to have had a stream from it. */
     bool has_other_origin;
@@ -207,7 +210,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     bool is_older = (offset > 0 && lack == LACK_YES) ||
                     (end <= MAX(question->have->offset, question->unseen_offset) &&
                         lost_data_is_clearly_less(answer->keys));
-    return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
+    return is_recent && is_older && !answer->has_newer_file ? LACK_YES : LACK_PERHAPS;
 }
 
 /* When the primary's process started, in Unix ms. Redis shows whole seconds, which may be one more
@@ -232,6 +235,17 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
         lost_data_find_number(info, "\nsecond_repl_offset:") < 0)
         return true;
     return lost_data_find_start(info, answer) >= question->current_ms;
+}
+
+static bool lost_data_has_newer_file(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_processes *processes)
+{
+    int64_t started = lost_data_find_number(info, "\nloaded_unreplicated_time:");
+    if (started <= 0 || started > processes->asked_ms)
+        return false;
+    return processes->followed[0]
+               ? started > processes->followed_ms
+               : processes->asked_ms - started < clock_unix_ms() - question->current_ms;
 }
 
 /* The offset up to which the primary has the stream with this replication ID; -1: it has none of
@@ -325,6 +339,8 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
+    processes->asked_ms = lost_data_find_number(info, "\nserver_time_usec:") / 1000;
+    answer.has_newer_file = lost_data_has_newer_file(info, question, processes);
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     struct node_id own_origin = data_set_origin();

@@ -33,6 +33,8 @@ struct lost_data_processes {
     /* The process that lacked data when it was asked. It still lacks that data, whatever clients
      * have written to it since. Empty: none. */
     char lacking[LOST_DATA_RUN_ID + 1];
+    /* When `asked` and `followed` answered INFO, in Unix ms by the primary's clock. */
+    int64_t asked_ms, followed_ms;
     /* The process that was asked last has documents or a JSON module, or has refused INFO. */
     bool may_have_json;
     bool is_replica;         /* the process that was asked last has a primary of its own */

@@ -132,6 +132,7 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
     memcpy(link->processes.followed, link->processes.asked, sizeof link->processes.followed);
+    link->processes.followed_ms = link->processes.asked_ms;
     enum applier_result result = primary_stream_follow(&link->stream, error);
     session_leave_queues(
         &link->stream.applier.session, true); /* nothing tries its next command now */

@@ -239,6 +239,7 @@ bool replicas_attach(struct replica *replica, struct error *error)
     pthread_mutex_lock(&mutex);
     bool started = replicas.started;
     if (started) {
+        persistence_note_replication();
         if (replicas_count_attached() == 0)
             replicas.ping_ms = clock_monotonic_ms();
         /* Offsets count only while there is a backlog. The period before the backlog needs a

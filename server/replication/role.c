@@ -133,8 +133,10 @@ static bool role_apply_wanted(bool may_wait)
     role_set_target(&wanted);
     if (was_replica && !will)
         journal_history_shift(journal);
-    if (will)
+    if (will) {
+        persistence_note_replication();
         redirect_set_primary(wanted.host, wanted.port);
+    }
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);

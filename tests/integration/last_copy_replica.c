@@ -490,6 +490,41 @@ Test(last_copy_replica, replica_from_before_the_backlog_expired_does_not_undo_a_
     cr_expect_eq(count_copies(replica), 1);
 }
 
+/* Neither of the primary's files has a replication ID. */
+static void restart_twice(const char *command, int keys)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "{06S}", 1);
+    node_expect(primary, "OK", "SAVE");
+    cluster_fill(cluster, "{06S}", KEYS);
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    cluster_wait_ok(cluster, 20000);
+    node_pause(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "EXISTS {06S}"), "0") == 0);
+    node_text(primary, "%s", command);
+    node_expect(primary, "OK", "SAVE");
+    node_kill(primary);
+    node_restart(primary);
+    node_resume(replica);
+    wait_until(20000, count_copies(replica) == 1 || node_has_role(replica, "master"));
+    wait_until(20000, node_in_sync(replica, primary) || node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), keys);
+}
+
+Test(last_copy_replica, replica_does_not_undo_a_flush_between_two_restarts, LONG_TEST)
+{
+    restart_twice("FLUSHALL", 0);
+}
+
+Test(last_copy_replica, primary_that_only_saves_its_old_file_again_is_replaced, LONG_TEST)
+{
+    restart_twice("PING", KEYS);
+}
+
 Test(last_copy_replica, primary_with_a_disabled_append_only_file_is_replaced, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "%sappendonly yes\n", long_timeout);

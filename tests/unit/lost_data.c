@@ -115,6 +115,20 @@ Test(lost_data, provisional_data_of_another_origin_lacks_everything)
     cr_expect_eq(judge_with(restarted, PROVISIONAL "db0:keys=1"), LOST_DATA_LATE);
 }
 
+Test(lost_data, unreplicated_writes_count_only_if_they_are_newer_than_the_replica)
+{
+#define FILE_OF "loaded_from:rdb\r\nserver_time_usec:100000000\r\nloaded_unreplicated_time:"
+    struct lost_data_processes running = { .followed = "old", .followed_ms = 90000 },
+                               restarted = { 0 };
+    question.current_ms -= 10000;
+    cr_expect_eq(judge_with(running, FILE_OF "90000"), LOST_DATA_SOME);
+    cr_expect_eq(judge_with(running, FILE_OF "90001"), LOST_DATA_LATE);
+    cr_expect_eq(
+        judge_with(running, FILE_OF "100001"), LOST_DATA_SOME); /* the clock was set back */
+    cr_expect_eq(judge_with(restarted, FILE_OF "1"), LOST_DATA_SOME);
+    cr_expect_eq(judge_with(restarted, FILE_OF "95000"), LOST_DATA_LATE);
+}
+
 Test(lost_data, save_is_no_write)
 {
 #define SAVED "loaded_from:nothing\r\nuptime_in_seconds:99\r\nrdb_saves:1\r\nchanges_since_load:"
