@@ -324,12 +324,15 @@ static void persistence_keep_newer_dump(void)
  * valid only with the incremental files that were written after it. */
 static void persistence_log_recovery(void)
 {
+    char dir[PATH_MAX];
     log_write(LOG_WARNING,
         "The data could not be loaded. If a file is damaged and another node has the data, first "
         "promote that node, unless it is already the primary. Then move this node's RDB and "
         "append-only files aside, and let it synchronize as a replica. If no other node has the "
         "data, back up the files, and then either repair them or restore all data files from one "
-        "backup. Never combine append-only files from different nodes or backups");
+        "backup. Never combine append-only files from different nodes or backups. File names are "
+        "relative to %s",
+        getcwd(dir, sizeof dir) ? dir : "the working directory");
 }
 
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A

@@ -55,6 +55,7 @@ Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
         scratch_printf("slotd-check-aof --fix --at 27 " MANIFEST " removes the remaining %zu bytes",
             strlen(removed));
     cr_expect_not_null(strstr(log, advice), "%s", log);
+    cr_expect_not_null(strstr(log, "File names are relative to /"), "%s", log);
     const char *loss = scratch_printf(
         "at offset 27 keeps 1 command, and loses the last %zu bytes with about 5 commands",
         strlen(removed));
