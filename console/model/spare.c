@@ -7,6 +7,7 @@
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include <string.h>
+#include <sys/param.h>
 
 /* A replica that answers and, as far as that is known, has its primary's data. */
 static bool spare_works(const struct model_node *node)
@@ -119,9 +120,21 @@ static bool spare_lags(const struct model_node *primary, const struct model_node
     return takeover_misses_pings(node) || recovery_is_far_behind(primary, node);
 }
 
+/* Whether a replica would protect the primary's keys as well as the one that leaves: by taking over
+ * after a failure, by keeping them if the primary restarts without them, and on disk. */
+static bool spare_can_substitute(const struct model_node *primary, const struct model_node *node,
+    const struct model_node *leaving)
+{
+    enum model_saving saving = model_node_saving(primary);
+    return node->no_failover <= leaving->no_failover &&
+           (saving == MODEL_SAVES_AOF ||
+               recovery_notices_empty_primary(node) >= recovery_notices_empty_primary(leaving)) &&
+           MAX(saving, model_node_saving(node)) >= model_node_saving(leaving);
+}
+
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
  * primary, and this one isn't. Those with fewer keys or writes, or less of the JSON documents,
- * don't count; nor do those that can't take over as well as this one. */
+ * don't count; nor do those that are no substitute for this one. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];
@@ -133,7 +146,7 @@ static unsigned spare_count_others(const struct model *model, const struct model
         if (node != without && spare_works(node) &&
             model_missing_keys(model, node) <= model_missing_keys(model, without) &&
             spare_lags(primary, node) <= spare_lags(primary, without) &&
-            node->no_failover <= without->no_failover &&
+            spare_can_substitute(primary, node, without) &&
             capacity_loses_keys(node, primary) <= capacity_loses_keys(without, primary) &&
             model_node_has_skipped_writes(node) <= model_node_has_skipped_writes(without) &&
             json != REPLICA_JSON_LACKS && json >= replica_json_of(model, without)) {
@@ -165,12 +178,15 @@ int spare_find_replica(const struct model *model, int shard)
     return best;
 }
 
-/* A replica of the shard that could follow this primary; MODEL_NOBODY: there is none. */
-static int spare_find_reader(const struct model *model, int shard, const struct model_node *primary)
+/* A replica of the shard that could change places with `other`; MODEL_NOBODY: there is none. */
+static int spare_find_partner(const struct model *model, int shard, const struct model_node *other)
 {
+    const struct model_node *primary = spare_primary(model, shard),
+                            *its = spare_primary(model, other->shard);
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (node->shard == shard && spare_works(node) && spare_can_follow(model, node, primary))
+        if (node->shard == shard && spare_works(node) && spare_can_follow(model, node, its) &&
+            spare_can_substitute(its, node, other) && spare_can_substitute(primary, other, node))
             return i;
     }
     return MODEL_NOBODY;
@@ -186,8 +202,8 @@ bool spare_find_swap(const struct model *model, int shard, int *own, int *other)
             model_node_shares_host(node, primary) || model_node_shares_host(its, primary) ||
             spare_is_needed(model, node) || !spare_can_follow(model, node, primary))
             continue;
-        *own = spare_find_reader(model, shard, its);
-        if (*own != MODEL_NOBODY && model->nodes[*own]->no_failover == node->no_failover)
+        *own = spare_find_partner(model, shard, node);
+        if (*own != MODEL_NOBODY)
             return true;
     }
     return false;

@@ -169,6 +169,7 @@ Test(console_findings_json, the_only_replica_with_the_documents_is_not_spare)
     create_unequal_replicas(&plain, &complete);
     int other = run_json(7002, MODEL_JSON_SLOTD), primary = run_json(7001, MODEL_JSON_SLOTD);
     model->nodes[other]->figures.json_used = true;
+    fake_cluster_set_saving(model, 7001, "", "yes"); /* or it would need its slotd replica anyway */
     cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), complete);
     run_json(7002, MODEL_JSON_NONE);
     model->nodes[other]->figures.json_used = false;

@@ -226,6 +226,24 @@ Test(console_repairs, the_replica_with_the_most_keys_is_not_spare)
     }
 }
 
+Test(console_repairs, the_replica_that_protects_against_a_restart_is_not_spare)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int shard = model->nodes[fake_cluster_find(model, 7002)]->shard;
+    int first = fake_cluster_find(model, 7004), second = fake_cluster_find(model, 7005);
+    for (int port = 7001; port <= 7005; port++) {
+        strcpy(model->nodes[fake_cluster_find(model, port)]->figures.version, "redis 7.0.15");
+        fake_cluster_set_saving(model, port, "", port == 7004 ? "yes" : "no");
+    }
+    cr_expect_eq(spare_find_replica(model, shard), second);
+    fake_cluster_set_saving(model, 7004, "", "no");
+    cr_expect_eq(spare_find_replica(model, shard), first);
+    strcpy(model->nodes[first]->figures.version, "slotd 1.0.0");
+    cr_expect_eq(spare_find_replica(model, shard), second);
+    fake_cluster_set_saving(model, 7001, "", "yes");
+    cr_expect_eq(spare_find_replica(model, shard), first);
+}
+
 Test(console_repairs, a_replica_is_moved_only_to_a_shard_with_the_same_login)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -267,6 +285,9 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     other->no_failover = true;
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7005 would not take over");
     other->no_failover = false;
+    strcpy(other->figures.version, "slotd 1.0.0");
+    cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7004 would copy an empty 7002");
+    strcpy(other->figures.version, "redis 7.0.15");
     primary->figures.good_replicas = 1;
     cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7002 would refuse writes");
 }
