@@ -222,6 +222,8 @@ static void findings_find_no_link(
             finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
         } else if (!node->syncs) {
             finding_advise(finding, "%s", advice);
+        } else if (primary != MODEL_NOBODY && !model_node_reads_all(node, model->nodes[primary])) {
+            finding_advise(finding, "if the sync keeps starting over, %s", findings_format_advice);
         }
     }
 }

@@ -61,7 +61,7 @@ static void findings_find_other_settings(
             finding_advise(finding,
                 "if a restart has changed the value on a node, copy its RDB and append-only files "
                 "first: they may have keys that it hasn't loaded, and would be overwritten. Then "
-                "run slotctl config set %s VALUE",
+                "run slotctl config set %s VALUE --rewrite",
                 setting_name(s));
         else if (setting_is_secret(s))
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));

@@ -171,6 +171,11 @@ Test(console_findings, a_replica_may_wait_for_its_full_sync)
     cr_assert_not_null(link);
     cr_expect_not_null(strstr(link->text, "a full sync is in progress"), "%s", link->text);
     cr_expect_str_eq(link->advice, "");
+    strcpy(replica->figures.version, "valkey 9.1.0");
+    strcpy(model->nodes[fake_cluster_find(model, 7001)]->figures.version, "slotd 1.0.0");
+    findings_update(model, model->merged_at + 3000, model->merged_wall);
+    cr_expect_not_null(
+        strstr(fake_cluster_finding(model, "replica-not-connected")->advice, "rdb-format"));
 }
 
 /* Its login is refused again and again, each time after it has asked for a full sync. */
