@@ -365,6 +365,24 @@ static void findings_find_unsaved(
     }
 }
 
+static void findings_find_no_snapshot(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct format keys;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
+            node->figures.keys <= 0 || node->figures.loading || !recovery_awaits_first_save(node) ||
+            findings_has_holder(model, i))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s could lose %s in a crash: it has not saved an RDB snapshot since it started empty",
+            finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+        finding->once = true; /* never "resolved": it also ends if the keys are lost */
+        finding_advise(finding, "wait for its first snapshot, or run slotctl backup");
+    }
+}
+
 static bool findings_have_same(
     const struct model_node *a, const struct model_node *b, enum setting setting)
 {
@@ -421,6 +439,8 @@ const struct finding_row findings_of_data[] = {
         "nothing, until one of these nodes is restarted", FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
+    { "no-snapshot", FINDING_NOTE, 0, findings_find_no_snapshot,
+        "nothing, unless this primary crashes", FINDING_AT_NODE },
     { "state-damaged", FINDING_WARNING, 0, findings_find_damaged_state,
         "nothing, unless keys were lost", FINDING_IN_KEYS },
     { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",

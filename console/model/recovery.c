@@ -31,6 +31,12 @@ static bool recovery_has_rdb(const struct model_node *node)
     return figures->saved_at > figures->clock_us / 1000000 - figures->uptime + 1;
 }
 
+bool recovery_awaits_first_save(const struct model_node *node)
+{
+    return model_node_saving(node) == MODEL_SAVES_RDB && recovery_started_empty(node) &&
+           node->figures.saves == 0 && !recovery_has_rdb(node);
+}
+
 bool recovery_may_have_unloaded_rdb(const struct model_node *node)
 {
     return finding_has_figures(node) && node->figures.aof > MODEL_AOF_OFF &&

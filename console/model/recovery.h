@@ -185,6 +185,8 @@ bool recovery_notices_empty_primary(const struct model_node *replica);
 /* Whether this node saves neither an RDB file nor an append-only file. False if that isn't
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);
+/* Whether it saves only RDB files, has started empty, and has not saved one since. */
+bool recovery_awaits_first_save(const struct model_node *node);
 /* Whether it may have an RDB file that it has neither loaded nor replaced: a node with an
  * append-only file loads only that. */
 bool recovery_may_have_unloaded_rdb(const struct model_node *node);

@@ -621,6 +621,16 @@ Test(console_recovery, a_replica_that_may_not_take_over_does_not_protect_the_key
     cr_expect(slotctl_printed("synchronizes by itself"), "%s", slotctl_output);
 }
 
+Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("save 3600 1\n");
+    node_expect(node, "OK", "SET key 1");
+    expect_found(node_port(node), "no-snapshot", "note", "could lose 1 key");
+    node_expect(node, "OK", "SAVE");
+    cr_expect_not(
+        slotctl_finds(scratch_printf("-p %d", node_port(node)), "no-snapshot", "note", ""));
+}
+
 /* An outdated replica is promoted by hand. */
 Test(console_recovery, the_file_with_replaced_keys_is_named, VARIANT_TEST)
 {

@@ -632,3 +632,18 @@ Test(console_lost_keys, a_replica_that_is_refused_info_does_not_protect_unsaved_
         cr_expect_eq(fake_cluster_finding(model, "nothing-saved") != NULL, is_refused);
     }
 }
+
+Test(console_lost_keys, keys_that_await_their_first_snapshot_are_noted)
+{
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7005);
+    fake_cluster_set_saving(model, 7001, "3600 1", "no");
+    for (int i = 0; i < 3; i++) {
+        fake_cluster_say(model, 7001,
+            scratch_printf(
+                "rdb_saves:%d\r\nrdb_last_load_keys_loaded:%d\r\ndb0:keys=5,expires=0\r\n", i == 1,
+                i == 2));
+        fake_cluster_update(model);
+        cr_expect_eq(fake_cluster_finding(model, "no-snapshot") != NULL, i == 0);
+    }
+}
