@@ -508,9 +508,10 @@ static bool backup_snapshot_is_current(const struct backup_shard *shard, const s
 {
     char id[NODE_ID_LEN + 1];
     long long offset;
-    const struct model_node *owner = model->nodes[backup_find_owner(shard, model)];
-    if (sscanf(shard->moment, "%40s %lld", id, &offset) != 2)
+    int index = backup_find_owner(shard, model);
+    if (index == MODEL_NOBODY || sscanf(shard->moment, "%40s %lld", id, &offset) != 2)
         return false;
+    const struct model_node *owner = model->nodes[index];
     bool has_owners_replid = strcmp(owner->figures.replid, id) == 0;
     bool is_primary = node_id_equal(&owner->id, &shard->primary);
     if (has_owners_replid && is_primary && strcmp(owner->run_id, shard->run_id) != 0)
@@ -525,12 +526,12 @@ static bool backup_snapshot_is_current(const struct backup_shard *shard, const s
  * in the statistics. A replica that has taken over continues the primary's replication history. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
+    if (backup_primary_is_running(shard, model) &&
+        backup_count_migrations(shard) != shard->migrations)
+        return false;
     int owner = backup_find_owner(shard, model);
     if (owner == MODEL_NOBODY ||
         memcmp(&model->nodes[owner]->slots, &shard->slots, sizeof shard->slots) != 0)
-        return false;
-    if (backup_primary_is_running(shard, model) &&
-        backup_count_migrations(shard) != shard->migrations)
         return false;
     bool is_primary = node_id_equal(&model->nodes[owner]->id, &shard->primary);
     if (backup_has_same_primary(shard, model))

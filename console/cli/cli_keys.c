@@ -344,9 +344,9 @@ static bool cli_keys_send(struct cli_keys *keys, struct cli_keys_request *reques
     struct bytes argv[ARGUMENTS_MAX];
     const struct model *model = keys->cli->model;
     size_t len = request->name.len + request->payload.len;
-    int owner = model->slots[slot_of_key(buffer_bytes(&request->name))].owner;
     if (keys->waiting >= WAITING_MAX || keys->waiting_bytes + len > WAITING_BYTES_MAX)
         cli_keys_wait(keys, len > WAITING_BYTES_MAX / 2 ? cli_keys_has_all : cli_keys_has_room);
+    int owner = model->slots[slot_of_key(buffer_bytes(&request->name))].owner;
     request->owner = owner != MODEL_NOBODY ? model->nodes[owner]->address : keys->cli->options.seed;
     request->keys = keys;
     keys->waiting++;

@@ -1,10 +1,8 @@
 /* reshard: moves slots with their keys to one primary. */
-#include "common/memory.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/model/open_slots.h"
 #include "console/operation/plan_build.h"
-#include <stdlib.h>
 
 enum {
     RESHARD_FROM,
@@ -88,20 +86,21 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
         return CLI_NO_CONNECTION;
     struct slot_set ranges = { { 0 } };
     struct plan_reshard_request request = { 0 };
-    int *sources = memory_alloc(model->node_count * sizeof *sources);
-    int code = CLI_USAGE;
-    if (reshard_read(cli, arguments->values, model, &request, &ranges, sources)) {
-        struct plan plan;
-        struct error error;
-        cli_count_keys_of_targets(cli, plan_primary_of(model, request.to));
-        reshard_count_open_slots(cli);
-        bool possible = plan_reshard(model, &request, &plan, &error);
-        if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)
-            plan.eviction = PLAN_EVICTION_ACCEPTED;
-        code = possible ? cli_plan_run(cli, &plan) : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-    }
-    free(sources);
-    return code;
+    int sources[MODEL_NODES_MAX];
+    if (!reshard_read(cli, arguments->values, model, &request, &ranges, sources))
+        return CLI_USAGE;
+    cli_count_keys_of_targets(cli, plan_primary_of(model, request.to));
+    reshard_count_open_slots(cli);
+    /* The indexes of the nodes may have changed meanwhile. */
+    if (!reshard_read(cli, arguments->values, model, &request, &ranges, sources))
+        return CLI_USAGE;
+    struct plan plan;
+    struct error error;
+    if (!plan_reshard(model, &request, &plan, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)
+        plan.eviction = PLAN_EVICTION_ACCEPTED;
+    return cli_plan_run(cli, &plan);
 }
 
 const struct cli_command reshard_command = {

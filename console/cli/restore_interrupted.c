@@ -261,14 +261,14 @@ static bool restore_is_unwritten(
 {
     const struct model *model = restore->cli->model;
     int owner = model->slots[slot_of_key(key->name)].owner;
+    bool is_slotd = owner != MODEL_NOBODY && model_node_is_slotd(model->nodes[owner]);
     int64_t idle = restore_ask_object(restore, database, key->name, "IDLETIME");
     int64_t since = (client_wall_clock() - restore->begun_at) / 1000 + 1;
     if (idle == INT64_MAX)
         return true;
     bool may_be_restored = key->idle >= 0 && idle + 1 >= key->idle && idle - since - 1 <= key->idle;
     return idle > since && !may_be_restored &&
-           ((owner != MODEL_NOBODY && model_node_is_slotd(model->nodes[owner])) ||
-               restore_ask_object(restore, database, key->name, "REFCOUNT") == 1);
+           (is_slotd || restore_ask_object(restore, database, key->name, "REFCOUNT") == 1);
 }
 
 bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,

@@ -90,6 +90,10 @@ static void merge_drop_seeds_that_left(struct model *model, const bool *known)
 static void merge_drop_unknown(
     struct model *model, const bool *known, int64_t wall, void (*release)(struct model_node *node))
 {
+    /* This runs the callbacks of pending requests, which may look up any node. */
+    for (size_t i = 0; release != NULL && i < model->node_count; i++)
+        if (!known[i] && !model->nodes[i]->seed)
+            release(model->nodes[i]);
     size_t kept = 0;
     for (size_t i = 0; i < model->node_count; i++) {
         struct model_node *node = model->nodes[i];
@@ -104,8 +108,7 @@ static void merge_drop_unknown(
             model_log_add(&model->log, wall, MODEL_EVENT_NODE_GONE, MODEL_NEUTRAL,
                 "%.8s (%s) was forgotten by the cluster", node->id.text, address);
         }
-        if (release != NULL)
-            release(node);
+        model->reorderings++;
         model_node_free(node);
     }
     model->node_count = kept;
@@ -168,6 +171,8 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
     merge_drop_seeds_that_left(model, known);
     merge_drop_unknown(model, known, wall, release);
     free(known);
+    for (size_t i = 1; i < model->node_count; i++)
+        model->reorderings += merge_compare_addresses(&model->nodes[i - 1], &model->nodes[i]) > 0;
     qsort(model->nodes, model->node_count, sizeof *model->nodes, merge_compare_addresses);
     model_build_index(model);
 }

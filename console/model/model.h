@@ -116,6 +116,7 @@ struct model {
     /* How often a member has been seen to meet a new node, or to forget a member. A plan that
      * was made before such a change may name a node that is in another cluster by now. */
     uint64_t membership_changes;
+    uint64_t reorderings; /* increases when a merge changes the indexes of nodes */
 
     /* Private to the model: */
     int *by_id;                                /* indexes of nodes, sorted by ID */

@@ -52,6 +52,7 @@ struct move_recount {
     struct move_shortfall shortfall;
     struct model_slot slots[SLOT_COUNT]; /* of the model in step 1 */
     int32_t slot_keys[SLOT_COUNT];       /* the same */
+    uint64_t reorderings;                /* the same */
     struct model_key_count *count;       /* NULL: none is running */
     struct client_node *connection;      /* owned; to the node that is asked in step 2 */
     int asked;                           /* the ends, and then the nodes of the model */
@@ -270,7 +271,8 @@ static bool move_recount_is_incomplete(const struct move_recount *recount)
                 model->slots[s].source != recount->slots[s].source ||
                 (open_slots_has(model, s) && model->slot_keys[s] != recount->slot_keys[s])))
             return true;
-    return interrupted_find_lost_target(model).operation != 0;
+    return recount->reorderings != model->reorderings ||
+           interrupted_find_lost_target(model).operation != 0;
 }
 
 static enum move_verdict move_recount_judge(const struct move_recount *recount, struct error *text)
@@ -359,7 +361,8 @@ static void move_recount_on_stats(void *context, struct client_answer *answer)
 {
     struct move_recount *recount = context;
     struct bytes info;
-    if (answer->error != NULL || !reply_text(answer->reply, &info)) {
+    if (answer->error != NULL || !reply_text(answer->reply, &info) ||
+        (recount->asked >= MOVE_ENDS && recount->reorderings != recount->model->reorderings)) {
         move_recount_postpone(recount);
         return;
     }
@@ -452,6 +455,7 @@ static void move_recount_count(struct move_recount *recount)
         if (recount->record.keys[s] > 0)
             slot_set_add(&slots, s);
     memcpy(recount->slots, recount->model->slots, sizeof recount->slots);
+    recount->reorderings = recount->model->reorderings;
     recount->has_counted = true;
     recount->count =
         model_key_count_start(recount->model, &slots, false, move_recount_on_keys, recount);

@@ -551,3 +551,29 @@ Test(console_membership, add_warns_if_the_primary_denies_psync, CASE_TEST)
             "%s", slotctl_output);
     }
 }
+
+/* The new node has the lowest address, and joins while slotctl is counting the target's keys. */
+Test(console_membership, a_reshard_keeps_its_target_while_another_node_joins, VARIANT_TEST)
+{
+    struct node *joining = node_start("cluster-enabled yes\n");
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    struct node *target = cluster->nodes[2];
+    cluster_fill(cluster, "k", 100);
+    struct client *monitor = client_open(node_port(target));
+    client_expect(monitor, "OK", "MONITOR");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --timeout 60 --dry-run reshard --to %d --range 0",
+            cluster_first_port(cluster), node_port(target)));
+    for (bool is_counting = false; !is_counting;) {
+        redisReply *line = client_next_reply(monitor);
+        is_counting = strcasestr(line->str, "COUNTKEYSINSLOT") != NULL;
+        freeReplyObject(line);
+    }
+    node_pause(target);
+    node_expect(cluster->nodes[0], "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(joining));
+    wait_until(20000, node_info_number(joining, "connected_clients") > 1 || slotctl_has_ended(pid));
+    node_resume(target);
+    waitpid(pid, NULL, 0);
+    slotctl_output = file_read(scratch_path("output"), NULL);
+    cr_expect(slotctl_printed(scratch_printf("to C %d", node_port(target))), "%s", slotctl_output);
+}
