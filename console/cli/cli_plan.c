@@ -335,14 +335,19 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
     return false;
 }
 
-static void cli_plan_count(struct cli *cli, struct plan *plan)
+/* False: the command has failed. */
+static bool cli_plan_count(struct cli *cli, struct plan *plan)
 {
     struct slot_set moved;
     plan_moved_slots(plan, &moved);
     if (slot_set_is_empty(&moved))
-        return;
+        return true;
     cli_count_keys(cli, &moved, true);
-    plan_update_figures(plan, cli->model);
+    if (plan_update_figures(plan, cli->model))
+        return true;
+    cli_fail(cli, CLI_PROBLEM,
+        "the plan was not run, because one of its nodes has just left the cluster");
+    return false;
 }
 
 /* The keys may have grown during the prompt. */
@@ -354,7 +359,8 @@ static bool cli_plan_confirm_plan(
         return false;
     if (cli->options.yes || plan_accepts_eviction(plan))
         return true;
-    cli_plan_count(cli, plan);
+    if (!cli_plan_count(cli, plan))
+        return false;
     return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);
 }
 
@@ -365,7 +371,12 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     struct baseline *baseline = baseline_take(cli->model, &named);
     int code = CLI_DONE;
     plan_moved_slots(plan, &moved);
-    cli_plan_count(cli, plan);
+    if (!cli_plan_count(cli, plan)) {
+        cli->move_failed = true;
+        free(baseline);
+        plan_free(plan);
+        return CLI_PROBLEM;
+    }
     cli_plan_note_others(cli, plan);
     plan_write_text(plan, &text);
     cli_print_buffer(cli, &text);

@@ -143,7 +143,7 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
                 strncasecmp(node->id.text, name.data, name.len) == 0,
             i);
     }
-    if (addresses.count == 1)
+    if (addresses.count == 1 && node_id_is_set(&model->nodes[addresses.last]->id))
         return addresses.last;
     if (addresses.count == 0 && ids.count == 1)
         return ids.last;

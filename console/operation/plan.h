@@ -264,8 +264,8 @@ bool plan_repair_needs_keys(const struct finding *finding);
 extern const char plan_repair_meet_caveat[];
 
 /* Sets the keys and bytes of all slots that move, the duration and the method, from the last count
- * (key_count.h). */
-void plan_update_figures(struct plan *plan, const struct model *model);
+ * (key_count.h). Returns false if the source or target of a move has left the cluster. */
+bool plan_update_figures(struct plan *plan, const struct model *model);
 /* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit
  * below its maxmemory. If so, `why` names the node and the sizes. */
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why);

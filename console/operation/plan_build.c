@@ -427,16 +427,19 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     plan_risks_note_formats(plan, model);
 }
 
-void plan_update_figures(struct plan *plan, const struct model *model)
+bool plan_update_figures(struct plan *plan, const struct model *model)
 {
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        if (move.from == MODEL_NOBODY || move.to == MODEL_NOBODY)
+            return false;
     bool is_average = false;
     plan_build_update_figures(plan, model);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
-        is_average |= move.step->is_average && move.from != MODEL_NOBODY &&
-                      model->nodes[move.from]->figures.keys > 0;
+        is_average |= move.step->is_average && model->nodes[move.from]->figures.keys > 0;
     if (is_average)
         plan_note(plan,
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
+    return true;
 }
 
 void plan_finish_moves(struct plan *plan, const struct model *model)

@@ -870,6 +870,8 @@ Test(console_model, nodes_are_found_by_address_port_and_id)
     cr_assert_eq(model_find_node(model, BYTES("7002"), &error), MODEL_NOBODY,
         "two nodes have this port now");
     cr_assert(strstr(error.text, "matches 2 nodes") != NULL, "%s", error.text);
+    cr_assert_eq(
+        model_find_node(model, BYTES("10.0.0.9:7002"), &error), MODEL_NOBODY, "it has no ID");
     cr_assert_str_eq(model_node_name(model, index_of(3), name, sizeof name), "127.0.0.1:7004");
 }
 

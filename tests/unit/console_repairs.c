@@ -948,6 +948,8 @@ Test(console_repairs, a_new_estimate_replaces_the_note_about_evictions)
     plan_update_figures(&plan, model);
     cr_expect(strstr(plan.notes, "may evict") == NULL && !plan.evicts, "%s", plan.notes);
     cr_expect_not_null(strstr(plan.notes, "a later note\n"), "%s", plan.notes);
+    plan.nodes[0].id = node_id_random();
+    cr_expect_not(plan_update_figures(&plan, model), "its target has left the cluster");
     plan_free(&plan);
 }
 
