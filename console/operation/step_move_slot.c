@@ -121,6 +121,7 @@ static void step_slot_on_migrating(
 static void step_slot_open_source(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
+    operation_file_opens_slots(step_file(operation->whole));
     slot->opened = true;
     step_slot_ask(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating, "SETSLOT",
         "MIGRATING", step_slot_node_id(operation, operation->move->target));
@@ -159,7 +160,6 @@ static void step_slot_on_importing(
 void step_move_slot_begin(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
-    operation_file_opens_slots(step_file(slot->operation->whole));
     step_slot_ask(slot, move->target, STEP_TRIES, step_slot_on_importing, "SETSLOT", "IMPORTING",
         step_slot_node_id(slot->operation, move->source));
 }

@@ -894,7 +894,7 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
     const char *target_id = scratch_printf("%s", node_id(target));
     cluster_meet_node(cluster, target);
     slotctl("-p %d wait ok", port);
-    node_expect(target, "OK", "ACL SETUSER default -cluster|setslot");
+    node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
     cr_assert_eq(slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(target)), 1);
     node_kill(target);
     for (int i = 0; i < 2; i++) {
