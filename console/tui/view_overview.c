@@ -31,6 +31,7 @@ struct overview {
     enum focus focus;
     struct node_table table;
     struct problem_list problems;
+    bool needs_attention; /* at the last update, not all problems were mere notes */
     struct list nodes, findings;
     struct area ribbon, map_place, problem_place;
     struct slotmap map;
@@ -62,8 +63,7 @@ static bool view_overview_is_on_problems(const struct overview *overview)
     if (overview->problems.count == 0)
         return false;
     return overview->focus == FOCUS_PROBLEMS ||
-           (overview->focus == FOCUS_AUTO &&
-               overview->problems.findings[0]->severity != FINDING_NOTE);
+           (overview->focus == FOCUS_AUTO && overview->needs_attention);
 }
 
 static struct list *view_overview_list(struct tui *tui, void *state)
@@ -75,6 +75,8 @@ static struct list *view_overview_list(struct tui *tui, void *state)
     list_update(&overview->nodes, &overview->table, overview->table.count);
     problem_list_update(&overview->problems, tui->model);
     list_update(&overview->findings, &overview->problems, overview->problems.count);
+    overview->needs_attention =
+        overview->problems.count > 0 && overview->problems.findings[0]->severity != FINDING_NOTE;
     bool on_problems = view_overview_is_on_problems(overview);
     overview->nodes.passive = on_problems;
     overview->findings.passive = !on_problems;
@@ -135,8 +137,7 @@ static int view_overview_problem_rows(const struct overview *overview, bool low)
     int count = overview->problems.count;
     if (!low)
         return count > 0 ? count + 1 : 0;
-    return count > 0 && (view_overview_is_on_problems(overview) ||
-                            overview->problems.findings[0]->severity != FINDING_NOTE);
+    return count > 0 && (view_overview_is_on_problems(overview) || overview->needs_attention);
 }
 
 /* From top to bottom: ribbon, nodes, problems, events. If not all fit, the events are dropped
