@@ -212,7 +212,8 @@ static void findings_find_last_copy(
                 "its full sync has already begun. Immediately %s. Unless clients have deleted "
                 "these keys, add them to the primary afterwards: %s restore FILE --missing. "
                 "Existing keys keep the primary's values, which may be older; --replace restores "
-                "the replica's values instead, but undoes changes since the primary started",
+                "the replica's values instead, but undoes changes since the replica was last "
+                "connected",
                 recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text);
             continue;
@@ -239,7 +240,6 @@ static void findings_find_last_copy(
         }
         struct finding_text room = capacity_advise_on_promotion(model, i);
         char save[2 * sizeof room] = "", instead[2 * sizeof room] = "";
-        struct format uptime;
         /* Expired keys advance the offset as writes do, so only the user knows which is worse. */
         if (primary->figures.keys > 0) {
             char own[sizeof room] = ""; /* a successful save ends MISCONF */
@@ -250,10 +250,11 @@ static void findings_find_last_copy(
                     finding->name);
             text_print(instead, sizeof instead,
                 " --accept-loss. This deletes keys that clients create after the backup, and "
-                "undoes changes to existing keys since the primary started %s ago. If those matter "
-                "more than the changes that it has lost, instead %s. Then restore them, keep the "
+                "undoes changes to existing keys since the replica was last connected. If those "
+                "matter "
+                "more than the changes that the primary has lost, instead %s. Then restore them, "
+                "keep the "
                 "copy, and restart %s",
-                format_duration(&uptime, primary->figures.uptime * 1000),
                 recovery_backup_describe_memory(model, i).text, finding->name);
             text_print(save, sizeof save,
                 "%ssave the primary's keys, so that slotctl restore FILE --missing can add them "
