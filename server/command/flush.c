@@ -10,6 +10,7 @@
 #include "server/dispatch/watch.h"
 #include "server/journal/journal.h"
 #include "server/migration/slot_job.h"
+#include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
 #include "server/pubsub/notify.h"
 #include "server/pubsub/tracking.h"
@@ -95,6 +96,8 @@ static void flush_empty_databases(struct call *call, bool all, struct flush *flu
     if (call_from_client(call) && !(condition_all() & CONDITION_REPLICA) &&
         journal_is_active(journal))
         call->session->write_offset = journal_append(journal, (int)call->database, &name, 1);
+    if (call_from_client(call) && (all || store_databases(call->store) == 1))
+        persistence_note_flush();
     if (all)
         store_unlock_unused(call->store);
     for (size_t i = 0; i < flush->slot_count; i += SLOT_COUNT)

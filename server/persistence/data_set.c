@@ -80,7 +80,7 @@ struct data_set_figures data_set_last_read(void)
 
 #define WHILE_SERVING INT64_MAX
 static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms, contact_ms,
-                       unreplicated_ms;
+                       flushed_ms;
 
 /* What the last RDB file says; used only by the loading thread. */
 static struct {
@@ -88,7 +88,7 @@ static struct {
     bool names_shard, has_offset;
     struct node_id provisional, origin;
     struct data_set_stream stream;
-    int64_t offset, contact_ms, unreplicated_ms;
+    int64_t offset, contact_ms, flushed_ms;
 } last_file;
 
 int64_t data_set_synced_offset(void)
@@ -123,9 +123,9 @@ void data_set_set_contact_ms(int64_t unix_ms)
     atomic_store(&contact_ms, unix_ms);
 }
 
-int64_t data_set_unreplicated_ms(void)
+int64_t data_set_flushed_ms(void)
 {
-    return atomic_load(&unreplicated_ms);
+    return atomic_load(&flushed_ms);
 }
 
 struct node_id data_set_provisional(void)
@@ -297,7 +297,7 @@ static void data_set_note_origin(int64_t more, int64_t modified_ms)
 {
     bool was_cut_off = last_file.contact_ms > 0 && last_file.contact_ms < modified_ms;
     atomic_store(&current_ms, was_cut_off ? last_file.contact_ms : modified_ms);
-    atomic_store(&unreplicated_ms, last_file.unreplicated_ms);
+    atomic_store(&flushed_ms, last_file.flushed_ms);
     data_set_set_provisional(&last_file.provisional, last_file.origin);
     data_set_set_synced_offset(data_set_is_of_my_shard() ? last_file.offset + more : -1);
 }
@@ -351,8 +351,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
         node_id_parse(value, &last_file.provisional);
     } else if (bytes_is(name, "slotd-contact")) {
         number_parse(value, &last_file.contact_ms);
-    } else if (bytes_is(name, "slotd-unreplicated")) {
-        number_parse(value, &last_file.unreplicated_ms);
+    } else if (bytes_is(name, "slotd-flushed")) {
+        number_parse(value, &last_file.flushed_ms);
     } else if (bytes_is(name, "slotd-origin")) {
         node_id_parse(value, &last_file.origin);
     }

@@ -76,11 +76,10 @@ int64_t data_set_current_ms(void);
  * modification time would make outdated data look recent. Any thread. */
 int64_t data_set_contact_ms(void);
 void data_set_set_contact_ms(int64_t unix_ms);
-/* A primary that has accepted writes, but has had no replica since its start, records the time of
- * that start in its RDB files. A replica from before then can tell that such a file is not just an
- * older state of its own data. Returns this time, in Unix ms, for the file that was loaded last; 0:
- * it has none. Any thread. */
-int64_t data_set_unreplicated_ms(void);
+/* If a primary is flushed, but has had no replica since its start, its RDB files record the time of
+ * the flush. A replica from before then can tell that its keys were deleted on purpose. Returns this
+ * time, in Unix ms, for the file that was loaded last; 0: it has none. Any thread. */
+int64_t data_set_flushed_ms(void);
 /* This node is the primary, and serves clients. `serves` false: not any more. */
 void data_set_set_serving(bool serves);
 

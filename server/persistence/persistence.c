@@ -143,10 +143,38 @@ static bool persistence_must_rewrite(void)
            (aof_rewrite_is_possible(aof) && persistence_names_wrong_shard(SHARD_FILE_AOF));
 }
 
+/* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION
+ * LOAD. Those are no reason for a replica with more data to give up (replication/lost_data.c). */
+static bool persistence_has_served(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool has_served = view == NULL || !view->starting;
+    current_view_release(view);
+    return has_served;
+}
+
+static _Atomic uint64_t early_changes; /* those of that time; any thread */
+
+static void persistence_count_early_changes(void)
+{
+    uint64_t changes = rdb_save_figures().changes_since_load;
+    if (condition_all() & CONDITION_REPLICA)
+        atomic_store(&early_changes, 0);
+    else if (!persistence_has_served())
+        atomic_store(&early_changes, changes);
+}
+
+static uint64_t persistence_count_served_changes(void)
+{
+    uint64_t early = atomic_load(&early_changes), all = rdb_save_figures().changes_since_load;
+    return persistence_has_served() && all > early ? all - early : 0;
+}
+
 static void persistence_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     if (condition_all() & CONDITION_LOADING)
         return;
+    persistence_count_early_changes();
     condition_set(CONDITION_AOF_FAILING, aof_errno(aof) != 0 || aof_lacks_data(aof));
     int64_t lag = aof_is_on(aof) ? aof_lag(aof) : 0;
     if (lag > BEHIND_BYTES && aof_errno(aof) != 0)
@@ -474,16 +502,6 @@ bool persistence_reload_aof(struct error *error)
 
 /* ---- INFO ---- */
 
-/* Until its cluster state is first ok, a node accepts only commands without keys, such as FUNCTION
- * LOAD. Those are no reason for a replica with more data to give up (replication/lost_data.c). */
-static uint64_t persistence_count_served_changes(void)
-{
-    const struct cluster_view *view = current_view_hold();
-    bool has_served = view == NULL || !view->starting;
-    current_view_release(view);
-    return has_served ? rdb_save_figures().changes_since_load : 0;
-}
-
 static void persistence_info(struct buffer *out)
 {
     struct aof_info info;
@@ -519,7 +537,7 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
-    buffer_printf(out, "loaded_unreplicated_time:%lld\r\n", (long long)data_set_unreplicated_ms());
+    buffer_printf(out, "loaded_flush_time:%lld\r\n", (long long)data_set_flushed_ms());
     buffer_printf(
         out, "changes_since_load:%llu\r\n", (unsigned long long)persistence_count_served_changes());
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
@@ -563,24 +581,29 @@ static void persistence_add_functions(struct rdb_preamble *preamble)
     preamble->function_count = libraries.count;
 }
 
-static atomic_bool has_replicated; /* any thread */
+/* Any thread writes these two. */
+static atomic_bool has_replicated;
+static _Atomic int64_t flushed_ms; /* see data_set_flushed_ms; 0: not since the start */
 
 void persistence_note_replication(void)
 {
     atomic_store(&has_replicated, true);
 }
 
-/* See data_set_unreplicated_ms. The time never reaches a replica, whose clock may differ. Writes to
- * provisional data don't count, because the data that the primary has lost takes precedence. */
-static int64_t persistence_find_unreplicated_ms(void)
+/* Whoever flushes provisional data has never seen the keys that a replica may still have. */
+void persistence_note_flush(void)
 {
     struct node_id provisional = data_set_provisional();
-    if (atomic_load(&has_replicated) || !config_is(CONFIG_CLUSTER_ENABLED) ||
-        node_id_is_set(&provisional))
-        return 0;
-    if (persistence_count_served_changes() == 0)
-        return data_set_unreplicated_ms();
-    return clock_unix_ms() - (clock_monotonic_ms() - atomic_load(&loaded_ms));
+    if (config_is(CONFIG_CLUSTER_ENABLED) && persistence_has_served() &&
+        !node_id_is_set(&provisional))
+        atomic_store(&flushed_ms, clock_unix_ms());
+}
+
+/* The time never reaches a replica, whose clock may differ. */
+static int64_t persistence_find_flushed_ms(void)
+{
+    int64_t own = atomic_load(&flushed_ms);
+    return atomic_load(&has_replicated) ? 0 : own > 0 ? own : data_set_flushed_ms();
 }
 
 static void persistence_fill_preamble(void *context, struct rdb_preamble *preamble)
@@ -592,7 +615,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_offset = journal_offset(journal);
     preamble->keeps_offset = preamble->repl_offset > 0 && !(condition_all() & CONDITION_REPLICA);
     preamble->contact_ms = data_set_contact_ms();
-    preamble->unreplicated_ms = persistence_find_unreplicated_ms();
+    preamble->flushed_ms = persistence_find_flushed_ms();
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
     file_shard_begin_snapshot(preamble);

@@ -54,5 +54,7 @@ bool persistence_close(struct error *error);
 
 /* Call this before a replica attaches, or this node becomes one. Any thread. */
 void persistence_note_replication(void);
+/* A client has flushed all databases. Any thread. */
+void persistence_note_flush(void);
 
 #endif

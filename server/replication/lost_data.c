@@ -11,10 +11,9 @@
  *   another shard
  *
  * If the primary has started just now, or no client has written to it since, this replica takes its
- * place. (A primary that has loaded nothing may have taken writes for some time, as long as they
+ * place. (A primary that has loaded no keys may have taken writes for some time, as long as they
  * are clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
- * primary stays, and the replica saves a copy of its data. That remains so if the primary saves
- * these writes to an RDB file, and restarts again.
+ * primary stays, and the replica saves a copy of its data.
  *
  * When in doubt, the replica also just saves a copy. It takes over from a primary with a shorter
  * append-only file only if that primary can't have begun another stream unnoticed: the replica was
@@ -27,7 +26,7 @@
  * has started, or whether this node remembers the election.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
- * restarted.
+ * restarted. A flush that no replica has received is recorded in the primary's files.
  *
  * Function libraries are saved like keys. For their sake alone, a primary is replaced only if it
  * has fewer of them, and no keys.
@@ -123,8 +122,8 @@ struct lost_data_answer {
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
-    bool
-        has_newer_file; /* its RDB file has writes of a later process than this node has followed */
+    bool was_flushed;   /* since this node last followed it, according to its files */
+    bool started_empty; /* it has loaded nothing, or an RDB file without keys */
     /* It has provisional data of another origin, and clearly fewer keys, and this node is not
      * known to have had a stream from it. */
     bool has_other_origin;
@@ -210,7 +209,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     bool is_older = (offset > 0 && lack == LACK_YES) ||
                     (end <= MAX(question->have->offset, question->unseen_offset) &&
                         lost_data_is_clearly_less(answer->keys));
-    return is_recent && is_older && !answer->has_newer_file ? LACK_YES : LACK_PERHAPS;
+    return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
 /* When the primary's process started, in Unix ms. Redis shows whole seconds, which may be one more
@@ -237,15 +236,15 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
     return lost_data_find_start(info, answer) >= question->current_ms;
 }
 
-static bool lost_data_has_newer_file(struct bytes info, const struct lost_data_question *question,
+static bool lost_data_was_flushed(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_processes *processes)
 {
-    int64_t started = lost_data_find_number(info, "\nloaded_unreplicated_time:");
-    if (started <= 0 || started > processes->asked_ms)
+    int64_t flushed = lost_data_find_number(info, "\nloaded_flush_time:");
+    if (flushed <= 0 || flushed > processes->asked_ms)
         return false;
     return processes->followed[0]
-               ? started > processes->followed_ms
-               : processes->asked_ms - started < clock_unix_ms() - question->current_ms;
+               ? flushed > processes->followed_ms
+               : processes->asked_ms - flushed < clock_unix_ms() - question->current_ms;
 }
 
 /* The offset up to which the primary has the stream with this replication ID; -1: it has none of
@@ -308,7 +307,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
         lack = lost_data_judge_aof(info, question, answer, is_recent);
     else if (answer->loaded == LOADED_RDB)
         lack = lost_data_judge_rdb(info, question, answer, is_recent);
-    return lack == LACK_YES && question->is_elected ? LACK_PERHAPS : lack;
+    return lack == LACK_YES && (question->is_elected || answer->was_flushed) ? LACK_PERHAPS : lack;
 }
 
 /* Whether this node loses less by taking the primary's place than by copying its data. After its
@@ -319,7 +318,7 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
     if (!processes->followed[0] && !lost_data_is_clearly_less(answer->keys))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
-           ((answer->loaded == LOADED_NOTHING || answer->has_other_origin) &&
+           ((answer->started_empty || answer->has_other_origin) &&
                answer->uptime <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
@@ -340,7 +339,10 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     processes->asked_ms = lost_data_find_number(info, "\nserver_time_usec:") / 1000;
-    answer.has_newer_file = lost_data_has_newer_file(info, question, processes);
+    answer.was_flushed = lost_data_was_flushed(info, question, processes);
+    answer.started_empty = answer.loaded == LOADED_NOTHING ||
+                           (answer.loaded == LOADED_RDB &&
+                               lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") == 0);
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     struct node_id own_origin = data_set_origin();

@@ -213,8 +213,8 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
         rdb_write_aux_number(writer, "slotd-repl", 1);
     if (preamble->contact_ms > 0)
         rdb_write_aux_number(writer, "slotd-contact", preamble->contact_ms);
-    if (preamble->unreplicated_ms > 0)
-        rdb_write_aux_number(writer, "slotd-unreplicated", preamble->unreplicated_ms);
+    if (preamble->flushed_ms > 0)
+        rdb_write_aux_number(writer, "slotd-flushed", preamble->flushed_ms);
     if (preamble->shard)
         rdb_write_aux(writer, "slotd-shard", bytes_of(preamble->shard));
     if (preamble->provisional)

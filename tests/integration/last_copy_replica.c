@@ -505,7 +505,7 @@ static void restart_twice(const char *command, int keys)
     node_kill(primary);
     node_restart(primary);
     wait_until(20000, strcmp(node_text(primary, "EXISTS {06S}"), "0") == 0);
-    node_text(primary, "%s", command);
+    node_expect(primary, "OK", command);
     node_expect(primary, "OK", "SAVE");
     node_kill(primary);
     node_restart(primary);
@@ -520,9 +520,24 @@ Test(last_copy_replica, replica_does_not_undo_a_flush_between_two_restarts, LONG
     restart_twice("FLUSHALL", 0);
 }
 
-Test(last_copy_replica, primary_that_only_saves_its_old_file_again_is_replaced, LONG_TEST)
+Test(last_copy_replica, primary_that_adds_a_key_between_two_restarts_is_replaced, LONG_TEST)
 {
-    restart_twice("PING", KEYS);
+    restart_twice("SET {06S}new 1", KEYS);
+}
+
+Test(last_copy_replica, library_that_is_loaded_before_a_primary_serves_is_no_write, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0];
+    node_pause(cluster->nodes[1]);
+    node_kill(primary);
+    node_restart(primary);
+    node_expect(primary, "l", "FUNCTION LOAD %s",
+        "#!lua name=l\nredis.register_function('f', function() end)");
+    if (node_info_number(primary, "loaded_ms_ago") > 1000)
+        cr_skip_test("the machine is too busy to load a library before the primary serves");
+    wait_until(20000, strcmp(node_text(primary, "SET key 1"), "OK") == 0);
+    wait_until(20000, node_info_is(primary, "changes_since_load", "1"));
 }
 
 Test(last_copy_replica, primary_with_a_disabled_append_only_file_is_replaced, LONG_TEST)

@@ -115,9 +115,9 @@ Test(lost_data, provisional_data_of_another_origin_lacks_everything)
     cr_expect_eq(judge_with(restarted, PROVISIONAL "db0:keys=1"), LOST_DATA_LATE);
 }
 
-Test(lost_data, unreplicated_writes_count_only_if_they_are_newer_than_the_replica)
+Test(lost_data, flush_counts_only_if_it_is_newer_than_the_replica)
 {
-#define FILE_OF "loaded_from:rdb\r\nserver_time_usec:100000000\r\nloaded_unreplicated_time:"
+#define FILE_OF "loaded_from:rdb\r\nserver_time_usec:100000000\r\nloaded_flush_time:"
     struct lost_data_processes running = { .followed = "old", .followed_ms = 90000 },
                                restarted = { 0 };
     question.current_ms -= 10000;
@@ -127,6 +127,14 @@ Test(lost_data, unreplicated_writes_count_only_if_they_are_newer_than_the_replic
         judge_with(running, FILE_OF "100001"), LOST_DATA_SOME); /* the clock was set back */
     cr_expect_eq(judge_with(restarted, FILE_OF "1"), LOST_DATA_SOME);
     cr_expect_eq(judge_with(restarted, FILE_OF "95000"), LOST_DATA_LATE);
+    cr_expect_eq(judge_with(running, "loaded_from:aof\r\n" FILE_OF "90001"), LOST_DATA_LATE);
+}
+
+Test(lost_data, rdb_file_without_keys_is_no_better_than_none)
+{
+#define USED "loaded_from:rdb\r\nuptime_in_seconds:5\r\nchanges_since_load:1\r\n"
+    cr_expect_eq(judge(USED "rdb_last_load_keys_loaded:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(USED "rdb_last_load_keys_loaded:1"), LOST_DATA_LATE);
 }
 
 Test(lost_data, save_is_no_write)
