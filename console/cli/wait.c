@@ -37,11 +37,13 @@ struct waiting {
     struct node_id only;         /* the replica that counts; empty: all */
     bool patient;                /* without a limit */
     bool holds;                  /* the state is reached */
+    bool is_agreed;              /* at least WAIT_AGREED is reached, as far as it counts */
+    bool has_stranger;           /* that fails because a node doesn't know another */
     int64_t started;             /* client_now() */
     uint64_t rounds;             /* of the model; data from before these may be out of date */
     struct wait_target *targets; /* owned */
     size_t target_count, target_capacity;
-    int64_t lost_since; /* client_now() when a node stopped answering; 0: all answer */
+    int64_t lost_since; /* client_now() when a node stopped answering or agreeing; or 0 */
     int64_t idle_ms;    /* how long a replica has received nothing from a working primary */
     int64_t looked_at;  /* client_now() when that was last measured; 0: never */
     char why[300];      /* what is still missing */
@@ -113,6 +115,7 @@ static bool wait_is_agreed(struct waiting *waiting)
         for (int j = 0; j < (int)model->node_count; j++) {
             enum model_opinion opinion = model_opinion(model, i, j, &age);
             if (opinion != MODEL_THINKS_SELF && opinion != MODEL_THINKS_OK) {
+                waiting->has_stranger = opinion == MODEL_THINKS_NOTHING;
                 return wait_misses(waiting, "%s reports %s as: %s", one,
                     model_node_name(model, j, other, sizeof other), model_opinion_text(opinion));
             }
@@ -121,12 +124,17 @@ static bool wait_is_agreed(struct waiting *waiting)
     return true;
 }
 
-/* The offset that this primary had when it was first seen. */
+/* The offset that this primary had when it was first seen, or its lowest since a restart. */
 static int64_t wait_target(struct waiting *waiting, const struct model_node *primary)
 {
-    for (size_t i = 0; i < waiting->target_count; i++)
-        if (node_id_equal(&waiting->targets[i].primary, &primary->id))
-            return waiting->targets[i].offset;
+    for (size_t i = 0; i < waiting->target_count; i++) {
+        struct wait_target *target = &waiting->targets[i];
+        if (!node_id_equal(&target->primary, &primary->id))
+            continue;
+        if (!primary->figures.loading && primary->figures.offset < target->offset)
+            target->offset = primary->figures.offset;
+        return target->offset;
+    }
     MEMORY_RESERVE(waiting->targets, waiting->target_capacity, waiting->target_count + 1);
     waiting->targets[waiting->target_count++] =
         (struct wait_target){ primary->id, primary->figures.offset };
@@ -146,6 +154,8 @@ static bool wait_is_synced(struct waiting *waiting)
         model_node_name(model, i, name, sizeof name);
         if (!wait_has_answer(waiting, i))
             return false;
+        if (!node->replica)
+            return wait_misses(waiting, "%s is no longer a replica", name);
         if (node->figures_at < waiting->started)
             return wait_misses(waiting, "replica %s doesn't answer INFO", name);
         if (model_cannot_load(model, node))
@@ -166,7 +176,7 @@ static bool wait_counts(const struct waiting *waiting, const struct model_node *
     return !node_id_is_set(&waiting->only) || node_id_equal(&waiting->only, &node->id);
 }
 
-/* Whether a node refuses slotctl, or a replica that answers gets no data that it can read, although
+/* Whether a node refuses slotctl, has been forgotten or promoted, or is a replica that answers but gets no data that it can read, although
  * its primary could send some. */
 static bool wait_is_idle(const struct waiting *waiting)
 {
@@ -177,14 +187,15 @@ static bool wait_is_idle(const struct waiting *waiting)
         bool refuses = node->contact == MODEL_ANSWERED
                            ? permission_is_refused(node, PERMISSION_INFO)
                            : model_node_responds(node) && node->contact != MODEL_SCRIPT_RUNS;
-        if (refuses && wait_counts(waiting, node))
+        bool was_promoted = node_id_is_set(&waiting->only) && !node->replica;
+        if ((refuses || was_promoted) && wait_counts(waiting, node))
             return true;
         if (primary != MODEL_NOBODY && wait_counts(waiting, node) && !model_node_is_lost(node) &&
             !node->figures.link_up && (!node->syncs || model_cannot_load(model, node)) &&
             !node->figures.loading && model_node_is_serving(model->nodes[primary]))
             return true;
     }
-    return false;
+    return waiting->has_stranger;
 }
 
 /* A sync that the primary refuses appears to be in progress for a moment on every retry. */
@@ -199,15 +210,18 @@ static bool wait_has_been_idle(struct waiting *waiting)
     return waiting->idle_ms > IDLE_MS;
 }
 
-/* Whether a node that counts has not answered, or has received no data, for too long. */
+/* Whether a node that counts has not answered, or has received no data, or the nodes have disagreed, for too long. */
 static bool wait_is_hopeless(struct waiting *waiting)
 {
     const struct model *model = waiting->model;
-    bool lost = false;
+    bool lost = false, is_loading = false;
     if (wait_has_been_idle(waiting))
         return true;
-    for (size_t i = 0; i < model->node_count; i++)
+    for (size_t i = 0; i < model->node_count; i++) {
         lost |= model_node_is_lost(model->nodes[i]) && wait_counts(waiting, model->nodes[i]);
+        is_loading |= model->nodes[i]->figures.loading;
+    }
+    lost |= !waiting->is_agreed && !is_loading;
     if (!lost)
         waiting->lost_since = 0;
     else if (waiting->lost_since == 0)
@@ -217,10 +231,11 @@ static bool wait_is_hopeless(struct waiting *waiting)
 
 static bool wait_holds(struct waiting *waiting)
 {
-    if (node_id_is_set(&waiting->only))
-        return wait_is_synced(waiting);
-    return wait_is_ok(waiting) && (waiting->state < WAIT_AGREED || wait_is_agreed(waiting)) &&
-           (waiting->state < WAIT_SYNCED || wait_is_synced(waiting));
+    waiting->has_stranger = false;
+    waiting->is_agreed =
+        node_id_is_set(&waiting->only) ||
+        (wait_is_ok(waiting) && (waiting->state < WAIT_AGREED || wait_is_agreed(waiting)));
+    return waiting->is_agreed && (waiting->state < WAIT_SYNCED || wait_is_synced(waiting));
 }
 
 static bool wait_is_over(void *context)
