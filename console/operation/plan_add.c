@@ -111,15 +111,16 @@ static bool plan_add_check_stranger(
 /* Whether an interrupted run has let the node join already: it and the primary know each other, or
  * one of them does so far, and it has no slots. All steps are then repeated, which does no harm. */
 static bool plan_add_has_joined(
-    const struct model *model, const struct address *address, int primary)
+    const struct model *model, const struct address *address, int primary, bool as_replica)
 {
     int index = model_find_address(model, address);
     if (index == MODEL_NOBODY || index == primary || model_node_is_lost(model->nodes[index]) ||
         !node_id_is_set(&model->nodes[index]->id) || model->nodes[index]->slot_count > 0)
         return false;
     const struct model_node *node = model->nodes[index];
-    bool is_free = node->replica ? node_id_equal(&node->primary, &model->nodes[primary]->id)
-                                 : node->figures_at != 0 && node->figures.keys == 0;
+    bool is_free = node->replica
+                       ? as_replica && node_id_equal(&node->primary, &model->nodes[primary]->id)
+                       : node->figures_at != 0 && node->figures.keys == 0;
     return is_free && plan_add_know_each_other(model, primary, index);
 }
 
@@ -220,7 +221,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
             return false;
     for (size_t i = 0; i < count; i++) {
         bool foreign = plan_add_is_foreign(model, &nodes[i], primary);
-        if (!foreign && plan_add_has_joined(model, &nodes[i], primary)) {
+        if (!foreign && plan_add_has_joined(model, &nodes[i], primary, to != MODEL_NOBODY)) {
             plan_add_node(plan, model, model_find_address(model, &nodes[i]));
         } else if ((!foreign && !plan_add_check_stranger(model, &nodes[i], primary, error)) ||
                    plan_add_empty(plan, model, &nodes[i], error) == PLAN_NO_NODE) {

@@ -125,7 +125,7 @@ static double plan_rebalance_weight(
 {
     for (size_t i = 0; i < request->weight_count; i++) {
         int named = model_find_id(model, &request->weights[i].node);
-        if (named != MODEL_NOBODY && plan_primary_of(model, named) == node)
+        if (plan_primary_of(model, named) == node)
             return request->weights[i].weight;
     }
     return 1;
@@ -134,6 +134,10 @@ static double plan_rebalance_weight(
 static bool plan_rebalance_choose_nodes(const struct model *model,
     const struct plan_rebalance_request *request, struct balance_node *nodes, struct error *error)
 {
+    for (size_t i = 0; i < request->weight_count; i++)
+        if (model_find_id(model, &request->weights[i].node) == MODEL_NOBODY)
+            return error_set(
+                error, "--weight: node %.8s has left the cluster", request->weights[i].node.text);
     double weights = 0;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
