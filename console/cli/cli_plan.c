@@ -15,6 +15,7 @@
 #include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/step_move_others.h"
 #include <event2/event.h>
 #include <signal.h>
@@ -350,14 +351,20 @@ static bool cli_plan_count(struct cli *cli, struct plan *plan)
     return false;
 }
 
-/* The keys may have grown during the prompt. */
+/* During the prompt, the keys may have grown, or a target may have received some. */
 static bool cli_plan_confirm_plan(
     struct cli *cli, const struct baseline *baseline, struct plan *plan)
 {
     struct error why;
     if (!cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?"))
         return false;
-    if (cli->options.yes || plan_accepts_eviction(plan))
+    if (cli->options.yes)
+        return true;
+    if (plan->kind == PLAN_RESHARD || plan->kind == PLAN_REBALANCE)
+        cli_count_keys_of_targets(cli, MODEL_NOBODY);
+    if (!plan_risks_recheck_targets(plan, cli->model, &why))
+        return cli_plan_fail_outdated(cli, why.text);
+    if (plan_accepts_eviction(plan))
         return true;
     if (!cli_plan_count(cli, plan))
         return false;

@@ -345,6 +345,32 @@ static bool plan_risks_has_strays(
     return slot_set_overlaps(slots, &node->leftovers);
 }
 
+static bool plan_risks_check_target(struct plan *plan, const struct model *model,
+    const struct plan_build_move *move, struct error *error)
+{
+    if (plan_risks_has_strays(plan, model, move->to, move->step->slots))
+        return error_set(error,
+            "%s already has keys in some of these slots, which would become visible. They may "
+            "be outdated, but they may also be the only copy, so first run slotctl check",
+            finding_node_name(model, move->to).text);
+    return model->nodes[move->to]->hidden_keys <= 0 ||
+           error_set(error,
+               "%s has hidden keys, which may be outdated copies of these slots, and would become "
+               "visible; slotctl check shows how to merge or discard them",
+               finding_node_name(model, move->to).text);
+}
+
+bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, struct error *error)
+{
+    if (plan->kind == PLAN_REPAIR) /* it may be meant to merge such keys */
+        return true;
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        if (!move.step->resumed && move.to != MODEL_NOBODY &&
+            !plan_risks_check_target(plan, model, &move, error))
+            return false;
+    return true;
+}
+
 static void plan_risks_note_losses(struct plan *plan, const struct model *model)
 {
     struct error warning;
@@ -378,23 +404,10 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
         if (!guard_permits(model, &request, error) ||
             !plan_risks_check_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_risks_check_followers(plan, model, &move, error) ||
-                                        !plan_risks_check_replicas(model, &move, error)))) {
+                                        !plan_risks_check_replicas(model, &move, error) ||
+                                        !plan_risks_check_target(plan, model, &move, error)))) {
             plan_free(plan);
             return false;
-        }
-        if (!move.step->resumed && plan_risks_has_strays(plan, model, to, move.step->slots)) {
-            plan_free(plan);
-            return error_set(error,
-                "%s already has keys in some of these slots, which would become visible. They may "
-                "be outdated, but they may also be the only copy, so first run slotctl check",
-                finding_node_name(model, to).text);
-        }
-        if (!move.step->resumed && model->nodes[to]->hidden_keys > 0) {
-            plan_free(plan);
-            return error_set(error,
-                "%s has hidden keys, which may be outdated copies of these slots, and would become "
-                "visible; slotctl check shows how to merge or discard them",
-                finding_node_name(model, to).text);
         }
         if (!move.step->resumed &&
             (model->nodes[to]->strays_unknown || model->nodes[to]->hidden_keys_unknown))

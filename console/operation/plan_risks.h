@@ -8,6 +8,9 @@
 /* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
  * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
 bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error);
+/* For a plan that has waited for its confirmation: fails if the latest count has found keys of the
+ * moving slots on a target. The plan is not freed. */
+bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, struct error *error);
 /* Fails if the target, a node of the model, is Redis and has leftovers. Once it has received a key,
  * they look like the keys of an interrupted move. merged: if the move is itself a merge, the slots
  * whose leftovers the user wants to be merged, which don't count; otherwise NULL. */

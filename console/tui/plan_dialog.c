@@ -7,6 +7,7 @@
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_risks.h"
 #include "console/tui/app.h"
 #include "console/tui/key_counter.h"
 #include "console/tui/node_text.h"
@@ -49,10 +50,11 @@ struct plan_dialog {
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
 {
     struct plan plan = { 0 };
+    plan_free(&dialog->plan);
+    dialog->plan = plan; /* an earlier plan must not survive a refusal */
     if (!dialog->make(tui, dialog->request, &plan, &dialog->error))
         return false;
     operation_file_note_others(&plan);
-    plan_free(&dialog->plan);
     dialog->plan = plan;
     struct slot_set named = plan_named_slots(&plan);
     free(dialog->baseline);
@@ -291,7 +293,8 @@ static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
     struct error why;
-    if (!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why))
+    if ((!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why)) ||
+        !plan_risks_recheck_targets(&dialog->plan, tui->model, &why))
         tasks_show_outdated(tui->tasks, why.text);
     else if (tasks_check_baseline(tui->tasks, dialog->baseline))
         tasks_start(tui->tasks, &dialog->plan);

@@ -577,3 +577,28 @@ Test(console_membership, a_reshard_keeps_its_target_while_another_node_joins, VA
     slotctl_output = file_read(scratch_path("output"), NULL);
     cr_expect(slotctl_printed(scratch_printf("to C %d", node_port(target))), "%s", slotctl_output);
 }
+
+Test(console_membership, a_replica_is_not_added_as_a_primary, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    cr_expect_eq(
+        slotctl("-p %d --yes add %s", cluster_first_port(cluster), node_address(cluster->nodes[1])),
+        1, "%s", slotctl_output);
+}
+
+Test(console_membership, a_key_that_reaches_the_target_during_the_prompt_stops_a_move, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *target = cluster->nodes[1];
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("reshard --to %d --range 3300", node_port(target)));
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", "SET b stray");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 STABLE");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_expect(
+        terminal_shows(terminal, "already has keys in some"), "%s", terminal_screen(terminal));
+    terminal_end(terminal);
+}
