@@ -25,6 +25,7 @@
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
+#include "console/operation/step_move_others.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -236,20 +237,30 @@ static void rolling_note_needed_replicas(struct cli *cli, const struct cli_nodes
     }
 }
 
-/* The node has been announced before. A failover that has ended by now shows in the poll of
+static bool rolling_check_moves(struct bytes clients, struct error *error)
+{
+    for (struct other other; step_others_next(&clients, &other);)
+        if (step_others_receives(&other))
+            return error_set(error,
+                "another slotctl is moving slots to this node: try again when that has ended");
+    return true;
+}
+
+/* The node has been announced before. A failover or move that has ended by now shows in the poll of
  * rolling_guard, and one that begins later sees the announcement. */
-static int rolling_check_failover(struct cli *cli, const struct cli_node *node)
+static int rolling_check_others(struct cli *cli, const struct cli_node *node)
 {
     const struct bytes list[] = { BYTES("CLIENT"), BYTES("LIST") };
     struct cli_node asked = { .id = node->id, .address = node->address };
     struct bytes clients;
     struct error error;
-    bool promoted = cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
-                    !changes_check_failover(clients, &error);
+    bool is_in_use =
+        cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
+        !(changes_check_failover(clients, &error) && rolling_check_moves(clients, &error));
     freeReplyObject(asked.reply);
-    return promoted ? cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
-                          error.text)
-                    : CLI_DONE;
+    return is_in_use ? cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
+                           error.text)
+                     : CLI_DONE;
 }
 
 /* A restart clears the error, so the node would be promoted although its disk is still full. It
@@ -388,7 +399,7 @@ static int rolling_do_node(struct rolling *rolling)
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
     if (code == CLI_DONE)
-        code = rolling_check_failover(cli, node);
+        code = rolling_check_others(cli, node);
     if (code == CLI_DONE)
         code = rolling_guard(cli, node, program, rolling->syncs);
     struct rolling_sync before = { 0 };

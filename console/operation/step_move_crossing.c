@@ -30,6 +30,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
@@ -382,6 +383,19 @@ static bool step_crossing_crosses(const struct other *other, enum crossing_end e
     return end == CROSSING_SOURCE ? step_others_receives(other) : step_others_gives(other, &slots);
 }
 
+/* `rolling` restarts a primary without slots as it is, with no failover. */
+static void step_crossing_find_restart(struct operation *operation, struct bytes clients)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    const struct plan_node *target = &operation->plan.nodes[operation->move->target];
+    if (crossing->begun || target->slots_before > 0 ||
+        changes_check_others(clients, &target->address, NULL))
+        return;
+    snprintf(crossing->found, sizeof crossing->found,
+        "another slotctl is changing %s, and may restart it", target->name);
+    crossing->sure = crossing->must_yield = true;
+}
+
 static void step_crossing_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -400,6 +414,8 @@ static void step_crossing_on_clients(
         else if (end == CROSSING_TARGET && !crossing->begun && reply != NULL)
             step_crossing_ask_other_primaries(operation);
     }
+    if (end == CROSSING_TARGET)
+        step_crossing_find_restart(operation, list);
     bool has_rival = false; /* its commands look like those of another tool */
     for (struct bytes rest = list; step_others_next(&rest, &other);)
         has_rival |= step_crossing_crosses(&other, end);
