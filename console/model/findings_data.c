@@ -380,7 +380,8 @@ static void findings_find_no_snapshot(
             "%s could lose %s in a crash: it has not saved an RDB snapshot since it started empty",
             finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
         finding->once = true; /* never "resolved": it also ends if the keys are lost */
-        finding_advise(finding, "wait for its first snapshot, or run slotctl backup");
+        finding_advise(
+            finding, "wait for its first snapshot; until then, slotctl backup can keep a copy");
     }
 }
 

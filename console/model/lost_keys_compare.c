@@ -74,7 +74,10 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
                    ? model->nodes[primary]
                    : node;
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
-    return best.replica == index && best.copy == RECOVERY_FULL_COPY ? model->nodes[primary] : node;
+    bool is_latest = best.copy == RECOVERY_FULL_COPY ||
+                     (best.copy == RECOVERY_OLD_COPY &&
+                         node->figures.offset >= recovery_last_known(model->nodes[primary]).offset);
+    return best.replica == index && is_latest ? model->nodes[primary] : node;
 }
 
 static bool lost_keys_stands_in(const struct model *model, int index)

@@ -127,3 +127,16 @@ Test(lost_keys, a_former_primary_that_has_never_connected_can_have_the_last_copy
     synchronize();
     expect_loss("has lost 900 of 900 keys");
 }
+
+Test(lost_keys, keys_that_were_seen_only_on_a_restarted_replica_are_missed, LONG_TEST)
+{
+    start_with_keys(900);
+    node_expect(replica, "OK", "SAVE");
+    node_kill(primary);
+    node_kill(replica);
+    node_restart(replica);
+    wait_until(20000, (slotctl("-p %d check", node_port(replica)), slotctl_printed("900 keys")));
+    node_restart(primary);
+    synchronize();
+    expect_loss("has lost 900 of 900 keys");
+}
