@@ -125,12 +125,22 @@ struct lost_data_answer {
     bool was_flushed;   /* since this node last followed it, according to its files */
     bool started_empty; /* it has loaded nothing, or an RDB file without keys */
     /* It has provisional data of another origin, and clearly fewer keys, and this node is not
-     * known to have had a stream from it. */
+     * known to have had a stream from this process. */
     bool has_other_origin;
 };
 
-/* slotd reports this directly. For a redis-server with an append-only file, only a file that is
- * still empty shows that it has loaded nothing. An RDB file without keys, as after FLUSHALL, shows
+/* For Redis and Valkey. They report a base size of 0 if they found no file, but also for an empty
+ * base without an RDB preamble. So the writes since the start must explain the size, too. */
+static bool lost_data_has_loaded_aof(struct bytes info)
+{
+    int64_t size = lost_data_find_number(info, "\naof_current_size:");
+    bool is_new = lost_data_find_number(info, "\naof_base_size:") == 0 &&
+                  size / 2 < lost_data_find_number(info, "\ntotal_net_input_bytes:") &&
+                  lost_data_is_clearly_less(lost_data_find_keys(info));
+    return size > EMPTY_AOF && !is_new;
+}
+
+/* slotd reports this directly. An RDB file without keys, as after FLUSHALL, shows
  * only by the position that it names. A replica that is promoted without any data reports the
  * position 1. */
 static enum loaded lost_data_find_loaded(struct bytes info)
@@ -141,7 +151,7 @@ static enum loaded lost_data_find_loaded(struct bytes info)
                : bytes_is(from, "rdb")                              ? LOADED_RDB
                : bytes_is(from, "aof")                              ? LOADED_AOF
                                                                     : LOADED_ALL;
-    if (lost_data_find_number(info, "\naof_current_size:") > EMPTY_AOF)
+    if (lost_data_has_loaded_aof(info))
         return LOADED_ALL;
     bool has_file = lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") > 0 ||
                     lost_data_find_number(info, "\nrdb_last_load_keys_expired:") > 0 ||
@@ -346,7 +356,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     struct node_id own_origin = data_set_origin();
-    answer.has_other_origin = !processes->followed[0] && origin.len > 0 &&
+    answer.has_other_origin = (!processes->followed[0] || answer.has_restarted) && origin.len > 0 &&
                               !bytes_is(origin, own_origin.text) &&
                               lost_data_is_clearly_less(answer.keys);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;

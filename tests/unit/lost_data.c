@@ -137,6 +137,19 @@ Test(lost_data, rdb_file_without_keys_is_no_better_than_none)
     cr_expect_eq(judge(USED "rdb_last_load_keys_loaded:1"), LOST_DATA_LATE);
 }
 
+Test(lost_data, offset_of_provisional_data_proves_nothing)
+{
+    cr_expect_eq(judge(AOF "9000\r\nprovisional_origin:" OTHER), LOST_DATA_SOME);
+}
+
+Test(lost_data, writes_to_a_new_append_only_file_of_redis_were_not_loaded)
+{
+#define GROWN "aof_current_size:5000\r\ntotal_net_input_bytes:"
+    cr_expect_eq(judge(GROWN "5000\r\naof_base_size:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(GROWN "5000\r\naof_base_size:89"), LOST_DATA_LATE);
+    cr_expect_eq(judge(GROWN "200\r\naof_base_size:0"), LOST_DATA_LATE);
+}
+
 Test(lost_data, save_is_no_write)
 {
 #define SAVED "loaded_from:nothing\r\nuptime_in_seconds:99\r\nrdb_saves:1\r\nchanges_since_load:"
