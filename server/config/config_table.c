@@ -277,7 +277,7 @@ static const struct config_choice oom_score_adj[] = { { "no", 0 }, { "yes", 1 },
 static const struct config_choice propagation_errors[] = { { "ignore", 0 }, { "panic", 1 },
     { "panic-on-replicas", 2 }, { NULL, 0 } };
 static const struct config_choice diskless_load[] = { { "disabled", 0 }, { "on-empty-db", 1 },
-    { "swapdb", 2 }, { "flush-before-load", 3 }, { NULL, 0 } };
+    { "swapdb", 2 }, { "flush-before-load", 3 }, { "flushdb", 4 }, { NULL, 0 } };
 static const struct config_choice sanitize[] = { { "no", 0 }, { "yes", 1 }, { "clients", 2 },
     { NULL, 0 } };
 static const struct config_choice supervised[] = { { "upstart", 1 }, { "systemd", 2 },
