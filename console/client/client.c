@@ -1,6 +1,7 @@
 /* The event loop, its default time limits, and the clocks. */
 #include "console/client/client.h"
 #include "common/memory.h"
+#include "console/client/alias.h"
 #include <event2/event.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@ struct client {
     struct event_base *base;
     struct client_options options;
     struct tls *tls; /* NULL: no TLS */
+    struct aliases aliases;
     bool interrupted;
     bool nameless; /* see client_gives_names */
 };
@@ -58,6 +60,7 @@ void client_free(struct client *client)
     if (client != NULL) {
         event_base_free(client->base);
         client_tls_free(client->tls);
+        free(client->aliases.items);
         free(client);
     }
 }
@@ -65,6 +68,11 @@ void client_free(struct client *client)
 const struct client_options *client_options(const struct client *client)
 {
     return &client->options;
+}
+
+struct aliases *client_aliases(struct client *client)
+{
+    return &client->aliases;
 }
 
 struct client_command client_command(const struct client *client, const struct address *address)

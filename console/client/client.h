@@ -56,7 +56,8 @@ struct client *client_new(const struct client_options *options, struct error *er
 void client_free(struct client *client);
 
 const struct client_options *client_options(const struct client *client);
-struct tls *client_tls(const struct client *client); /* owned by the client; NULL: no TLS */
+struct tls *client_tls(const struct client *client);   /* owned by the client; NULL: no TLS */
+struct aliases *client_aliases(struct client *client); /* owned by the client; see alias.h */
 enum { CLIENT_COMMAND_NODES = 3 };
 /* The start of a command line that connects to this node in the same way: "slotctl --tls -h IP -p
  * PORT". client NULL: without such options. */

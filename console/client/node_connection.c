@@ -6,6 +6,7 @@
  *   CONNECTING
  *   SECURING        waits for the end of the TLS handshake; skipped without TLS
  *   AUTHENTICATING  waits for the answer to AUTH; skipped without a password
+ *   IDENTIFYING     waits to see which node it has reached; only for an alias (alias.h)
  *   READY           sends requests at once, until the connection ends: then IDLE
  *
  * A request stays in one queue from client_node_send until its answer; before READY it waits there
@@ -16,6 +17,7 @@
 #include "console/client/node_connection.h"
 #include "common/memory.h"
 #include "common/number.h"
+#include "console/client/alias.h"
 #include "console/client/reply.h"
 #include "console/client/resolve.h"
 #include "console/client/tls.h"
@@ -46,10 +48,16 @@ static int64_t node_now_us(void)
     return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
+static struct alias *node_alias(const struct client_node *node)
+{
+    return alias_find(client_aliases(node->client), &node->address);
+}
+
 /* Where the connection goes. */
 static struct address node_target(const struct client_node *node)
 {
-    return address_map_find(&client_options(node->client)->map, &node->address);
+    return address_map_find(&client_options(node->client)->map,
+        node->bypasses_alias ? &node_alias(node)->announced : &node->address);
 }
 
 void node_write_address(const struct client_node *node, char *out)
@@ -240,6 +248,21 @@ static void node_on_written(struct bufferevent *stream, void *context)
         first->sent_us = node_now_us();
 }
 
+/* Queues a request that is part of connecting, ahead of all others. */
+static struct client_request *node_queue_first(struct client_node *node, const struct bytes *argv,
+    size_t argc, void (*done)(void *context, struct client_answer *answer))
+{
+    struct client_request *request = request_new(argv, argc);
+    request->done = done;
+    request->context = node;
+    request->limit_ms = client_options(node->client)->connect_ms;
+    request->deadline = node->connect_until;
+    TAILQ_INSERT_HEAD(&node->queue, request, link);
+    node->queued++;
+    node->unsent_bytes += request->len;
+    return request;
+}
+
 static void node_on_selected(void *context, struct client_answer *answer)
 {
     struct client_node *node = context;
@@ -252,15 +275,7 @@ static void node_queue_select(struct client_node *node)
 {
     char number[NUMBER_TEXT_MAX + 1];
     struct bytes argv[] = { BYTES("SELECT"), { number, number_format(number, node->database) } };
-    struct client_request *request = request_new(argv, 2);
-    request->done = node_on_selected;
-    request->context = node;
-    request->alone = true;
-    request->limit_ms = client_options(node->client)->connect_ms;
-    request->deadline = node->connect_until;
-    TAILQ_INSERT_HEAD(&node->queue, request, link);
-    node->queued++;
-    node->unsent_bytes += request->len;
+    node_queue_first(node, argv, 2, node_on_selected)->alone = true;
 }
 
 static void node_become_ready(struct client_node *node)
@@ -272,6 +287,43 @@ static void node_become_ready(struct client_node *node)
     node->error[0] = '\0';
     node->pause_until = 0;
     node_transmit_queue(node);
+}
+
+/* --- aliases --- */
+
+/* A node that replies with an error, such as BUSY, must remain reachable for the repair. */
+static void node_on_identified(void *context, struct client_answer *answer)
+{
+    struct client_node *node = context;
+    struct bytes text;
+    if (answer->result != CLIENT_ANSWERED)
+        return; /* the connection has ended, which fails the other requests, too */
+    struct alias *alias = node_alias(node);
+    if (answer->error != NULL || !reply_text(answer->reply, &text) ||
+        alias_has_replied(alias, text)) {
+        node_become_ready(node);
+        return;
+    }
+    alias->is_shared = true;
+    node_close(node);
+    node->closed--; /* no other request has used the connection */
+    node->has_lost_name = false;
+    node_schedule(node);
+}
+
+/* The user may be denied CLUSTER MYID. A slow node gets as much time as for the first request. */
+static void node_identify(struct client_node *node)
+{
+    const struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
+    const struct client_request *first = TAILQ_FIRST(&node->queue);
+    if (node->bypasses_alias || node_alias(node) == NULL) {
+        node_become_ready(node);
+        return;
+    }
+    if (first != NULL && first->deadline > node->connect_until)
+        node->connect_until = first->deadline;
+    node->state = IDENTIFYING;
+    node_transmit(node, node_queue_first(node, argv, 2, node_on_identified));
 }
 
 /* --- AUTH --- */
@@ -288,14 +340,14 @@ static void node_on_authenticated(void *context, struct client_answer *answer)
         node_fail(node, "%.150s", answer->error);
         return;
     }
-    node_become_ready(node);
+    node_identify(node);
 }
 
 static void node_authenticate(struct client_node *node)
 {
     const struct client_options *options = client_options(node->client);
     if (options->user[0] == '\0' && options->password[0] == '\0') { /* passwords are optional */
-        node_become_ready(node);
+        node_identify(node);
         return;
     }
     struct bytes argv[3] = { BYTES("AUTH"), bytes_of(options->user), bytes_of(options->password) };
@@ -304,16 +356,8 @@ static void node_authenticate(struct client_node *node)
         argv[1] = argv[2];
         argc = 2;
     }
-    struct client_request *request = request_new(argv, argc);
-    request->done = node_on_authenticated;
-    request->context = node;
-    request->limit_ms = client_options(node->client)->connect_ms;
-    request->deadline = node->connect_until;
-    TAILQ_INSERT_HEAD(&node->queue, request, link);
-    node->queued++;
-    node->unsent_bytes += request->len;
     node->state = AUTHENTICATING;
-    node_transmit(node, request);
+    node_transmit(node, node_queue_first(node, argv, argc, node_on_authenticated));
 }
 
 /* --- receiving --- */
@@ -506,6 +550,8 @@ static void node_start_reading(struct client_node *node)
 
 void node_connect(struct client_node *node)
 {
+    const struct alias *alias = node_alias(node);
+    node->bypasses_alias = alias != NULL && alias->is_shared;
     struct address target = node_target(node);
     struct sockaddr_storage to;
     socklen_t len;

@@ -15,7 +15,7 @@ struct bufferevent;
 struct event;
 
 /* See node_connection.c. */
-enum connection_state { IDLE, PAUSING, CONNECTING, SECURING, AUTHENTICATING, READY };
+enum connection_state { IDLE, PAUSING, CONNECTING, SECURING, AUTHENTICATING, IDENTIFYING, READY };
 
 struct client_node {
     struct client *client;
@@ -26,6 +26,7 @@ struct client_node {
     size_t unanswered_bytes;    /* fed to the reader since the last whole answer */
     bool answered;              /* an answer has arrived on this connection */
     bool connected;             /* the node accepted the last connection */
+    bool bypasses_alias;        /* that connection went to the announced address, see alias.h */
     bool port_closed;           /* it ended with ECONNREFUSED */
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;

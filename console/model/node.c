@@ -96,6 +96,15 @@ const char *model_node_host(const struct model_node *node)
                : announced;
 }
 
+struct address model_node_own_address(const struct model_node *node)
+{
+    if (node->announced.port == 0)
+        return node->address;
+    struct address address = node->announced;
+    snprintf(address.ip, sizeof address.ip, "%s", model_node_host(node));
+    return address;
+}
+
 bool model_node_shares_host(const struct model_node *one, const struct model_node *other)
 {
     return strcmp(model_node_host(one), model_node_host(other)) == 0;

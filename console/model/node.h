@@ -372,6 +372,9 @@ bool model_node_is_ip(const char *host);
 /* The IP address that identifies its host: the announced one if that is known, because the user may
  * have named a node by another, such as 127.0.0.1. It belongs to the node. */
 const char *model_node_host(const struct model_node *node);
+/* That host with the announced port. Unlike `address`, it doesn't depend on what the user has named
+ * as the seed. */
+struct address model_node_own_address(const struct model_node *node);
 bool model_node_shares_host(const struct model_node *one, const struct model_node *other);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */

@@ -5,6 +5,7 @@
 #include "console/model/poll.h"
 
 #include "common/memory.h"
+#include "console/client/alias.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/model/load_sample.h"
@@ -80,12 +81,23 @@ static void poll_record(struct model_poll *poll, enum recording_kind kind, const
         recording_add(poll->probing.recording, kind, "", client_wall_clock(), bytes_of(text));
 }
 
+static void poll_note_aliases(const struct probing *probing)
+{
+    for (size_t i = 0; i < probing->model->node_count; i++) {
+        const struct model_node *node = probing->model->nodes[i];
+        struct address own = model_node_own_address(node);
+        if (node->has_view && node->contact == MODEL_ANSWERED)
+            alias_set(client_aliases(probing->client), &node->address, &node->id, &own);
+    }
+}
+
 static void poll_merge(struct model_poll *poll)
 {
     const struct probing *probing = &poll->probing;
     char text[24];
     int64_t fresh = 3 * probing_interval(probing) + probing->limit_ms;
     model_merge(probing->model, client_now(), client_wall_clock(), fresh, probe_release);
+    poll_note_aliases(probing);
     if (probing->recording != NULL)
         fresh += 2 * recording_spacing(probing->recording, probing->model->node_count);
     snprintf(text, sizeof text, "%lld", (long long)fresh);

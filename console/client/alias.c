@@ -1,0 +1,36 @@
+#include "console/client/alias.h"
+
+#include "common/memory.h"
+
+struct alias *alias_find(const struct aliases *aliases, const struct address *address)
+{
+    for (size_t i = 0; i < aliases->count; i++)
+        if (address_equal(&aliases->items[i].address, address))
+            return &aliases->items[i];
+    return NULL;
+}
+
+void alias_set(struct aliases *aliases, const struct address *address, const struct node_id *id,
+    const struct address *announced)
+{
+    struct alias *alias = alias_find(aliases, address);
+    if (alias == NULL && address_equal(address, announced))
+        return;
+    if (alias == NULL) {
+        MEMORY_RESERVE(aliases->items, aliases->capacity, aliases->count + 1);
+        alias = &aliases->items[aliases->count++];
+        alias->is_shared = false;
+    }
+    *alias = (struct alias){ *address, *announced, *id, alias->is_shared };
+}
+
+bool alias_has_replied(const struct alias *alias, struct bytes cluster_nodes)
+{
+    while (cluster_nodes.len > 0) {
+        struct bytes line = bytes_cut(&cluster_nodes, '\n'), id = bytes_cut(&line, ' ');
+        bytes_cut(&line, ' '); /* the address; the flags follow */
+        if (bytes_is(id, alias->id.text))
+            return bytes_start_with(line, BYTES("myself"));
+    }
+    return false;
+}
