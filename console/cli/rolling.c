@@ -53,13 +53,21 @@ static void rolling_write_word(struct buffer *out, const char *word, const struc
     buffer_append_char(out, '\0');
 }
 
-/* The command for this node. The caller frees the words and the array with rolling_free_words. */
-static char **rolling_words(const struct cli_arguments *arguments, const struct cli_node *node)
+static struct address rolling_own_address(const struct model *model, const struct cli_node *node)
 {
+    int index = model_find_id(model, &node->id);
+    return index != MODEL_NOBODY ? model_node_own_address(model->nodes[index]) : node->address;
+}
+
+/* The command for this node. The caller frees the words and the array with rolling_free_words. */
+static char **rolling_words(
+    const struct model *model, const struct cli_arguments *arguments, const struct cli_node *node)
+{
+    struct cli_node named = { .id = node->id, .address = rolling_own_address(model, node) };
     char **words = memory_alloc_zeroed((size_t)arguments->count + 1, sizeof *words);
     for (int i = 0; i < arguments->count; i++) {
         struct buffer word = { 0 };
-        rolling_write_word(&word, arguments->words[i], node);
+        rolling_write_word(&word, arguments->words[i], &named);
         words[i] = word.data;
     }
     return words;
@@ -393,7 +401,7 @@ static int rolling_do_node(struct rolling *rolling)
     struct cli *cli = rolling->cli;
     const struct cli_node *node = &rolling->nodes->items[rolling->done];
     const char *program = rolling->arguments->values[ROLLING_TO];
-    char **words = rolling_words(rolling->arguments, node);
+    char **words = rolling_words(cli->model, rolling->arguments, node);
     int64_t begun = client_wall_clock();
     model_poll_ask_settings(cli->model);
     changes_announce(cli->model, &node->address, 1);
@@ -661,10 +669,11 @@ static int rolling_check_hosts(
         return CLI_DONE;
     for (size_t i = 0; i < nodes->count; i++) {
         const struct cli_node *node = &nodes->items[i];
+        struct address own = rolling_own_address(cli->model, node);
         for (int n = 0; n < (int)cli->model->node_count; n++) {
             const struct model_node *other = cli->model->nodes[n];
             if (!node_id_equal(&other->id, &node->id) &&
-                strcmp(other->address.ip, node->address.ip) == 0)
+                strcmp(model_node_host(other), own.ip) == 0)
                 return cli_fail(cli, CLI_USAGE,
                     "%s and %s have the same host, so this command could restart both at once. Use "
                     "{port} or {id} in it, so that it restarts only one node",
@@ -758,7 +767,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {
-            char **words = rolling_words(arguments, &nodes.items[i]);
+            char **words = rolling_words(cli->model, arguments, &nodes.items[i]);
             rolling_announce(cli, &nodes.items[i], words, (size_t)arguments->count);
             rolling_free_words(words);
         }
@@ -787,7 +796,8 @@ const struct cli_command rolling_command = {
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
-        "replaced with the node's values. The command must restart only that node, and must not "
+        "replaced with the values that the node announces. The command must restart only that "
+        "node, and must not "
         "return before it has stopped. If several nodes share a host, a command that uses {host} "
         "must also use {port} or {id}. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "

@@ -3,9 +3,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/peer_console.h"
-#include <ctype.h>
 #include <stdio.h>
-#include <unistd.h>
 
 enum {
     NEW_MS = 60000, /* older findings are not attributed to a change, unless one is under way */
@@ -17,14 +15,15 @@ enum {
 
 static const char changes_prefix[] = "slotctl-changes:";
 
-/* Writes "slotctl-changes:HOST:PROCESS:". */
+/* Writes "slotctl-changes:HOST:PROCESS/TOKEN:". */
 static size_t changes_write_own(char *text, size_t size)
 {
-    char host[64] = "";
-    gethostname(host, sizeof host - 1);
-    for (char *c = host; *c != '\0'; c++)
-        *c = (char)(isalnum((unsigned char)*c) || *c == '.' ? *c : '-');
-    return (size_t)snprintf(text, size, "%s%s:%d:", changes_prefix, host, (int)getpid());
+    return (size_t)snprintf(text, size, "%s%s:", changes_prefix, peer_console_own_name());
+}
+
+static const struct address *changes_address_of(const struct model_node *node)
+{
+    return node->announced.port != 0 ? &node->announced : &node->address;
 }
 
 void changes_announce(struct model *model, const struct address *nodes, size_t count)
@@ -35,7 +34,9 @@ void changes_announce(struct model *model, const struct address *nodes, size_t c
     model->changing[len] = '\0';
     model->changing_since = client_now();
     for (size_t i = 0; i < count && len + ADDRESS_TEXT_MAX + 1 < size; i++) {
-        address_format(address, &nodes[i]);
+        int node = model_find_address(model, &nodes[i]);
+        address_format(
+            address, node != MODEL_NOBODY ? changes_address_of(model->nodes[node]) : &nodes[i]);
         len +=
             (size_t)snprintf(model->changing + len, size - len, "%s%s", i > 0 ? "," : "", address);
     }
@@ -101,7 +102,8 @@ static void changes_take_node(struct model_node *node, const struct peer_console
     else if (announcer->trusted && now - announcer->at < CHANGED_MS)
         return;
     bytes_cut(&rest, ':');
-    struct bytes host = bytes_cut(&rest, ':'), process = bytes_cut(&rest, ':');
+    struct bytes host = bytes_cut(&rest, ':'), tagged = bytes_cut(&rest, ':');
+    struct bytes process = bytes_cut(&tagged, '/');
     *announcer = (struct model_announcer){ .at = now, .trusted = peer->trusted };
     text_print(announcer->text, sizeof announcer->text, "%.*s (user %.*s, process %.*s on %.*s)",
         BYTES_SHOWN(peer->address, 54), BYTES_SHOWN(peer->user, 40), BYTES_SHOWN(process, 10),
@@ -112,7 +114,7 @@ static void changes_take_node(struct model_node *node, const struct peer_console
  * console's own, or is no longer repeated. */
 static struct bytes changes_read_addresses(const struct peer_console *peer)
 {
-    char own[100];
+    char own[128];
     struct bytes rest = peer->name;
     changes_write_own(own, sizeof own);
     if (peer->idle >= IDLE_S || bytes_start_with(peer->name, bytes_of(own)))
@@ -129,11 +131,12 @@ static void changes_take_name(struct model *model, const struct peer_console *pe
     struct address address;
     struct error error;
     for (struct bytes rest = changes_read_addresses(peer); rest.len > 0;) {
-        int node = address_parse(bytes_cut(&rest, ','), &address, &error)
-                       ? model_find_address(model, &address)
-                       : MODEL_NOBODY;
-        if (node != MODEL_NOBODY)
-            changes_take_node(model->nodes[node], peer);
+        if (!address_parse(bytes_cut(&rest, ','), &address, &error))
+            continue;
+        for (size_t i = 0; i < model->node_count; i++)
+            if (address_equal(changes_address_of(model->nodes[i]), &address) ||
+                address_equal(&model->nodes[i]->address, &address))
+                changes_take_node(model->nodes[i], peer);
     }
 }
 

@@ -2,7 +2,27 @@
 
 #include "common/number.h"
 #include "console/client/reply.h"
+#include <ctype.h>
+#include <event2/util.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+const char *peer_console_own_name(void)
+{
+    static char name[100]; /* slotctl has a single thread */
+    char host[64] = "";
+    uint32_t token;
+    if (name[0] != '\0')
+        return name;
+    gethostname(host, sizeof host - 1);
+    for (char *c = host; *c != '\0'; c++)
+        *c = (char)(isalnum((unsigned char)*c) || *c == '.' ? *c : '-');
+    evutil_secure_rng_get_bytes(&token, sizeof token);
+    snprintf(
+        name, sizeof name, "%s:%d/%0*x", host, (int)getpid(), PEER_CONSOLE_TOKEN_DIGITS, token);
+    return name;
+}
 
 bool peer_console_needs_flag(const char *user)
 {

@@ -17,6 +17,10 @@ struct peer_console {
     bool trusted;
 };
 
+enum { PEER_CONSOLE_TOKEN_DIGITS = 8 };
+/* "HOST:PROCESS/TOKEN". The token is random, because consoles in different containers can have the
+ * same host name and PID. */
+const char *peer_console_own_name(void);
 /* Whether a console of this user has to send READONLY. "" is the default user. */
 bool peer_console_needs_flag(const char *user);
 /* Takes lines off `list` up to the next client whose name starts with `prefix`; false: there is

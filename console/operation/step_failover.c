@@ -435,7 +435,7 @@ static void step_failover_on_clients(
     struct bytes clients;
     struct error why;
     if (error == NULL && reply_text(reply, &clients) &&
-        !changes_check_others(clients, &operation->plan.nodes[node].address, &why))
+        !changes_check_others(clients, &operation->plan.nodes[node].announced, &why))
         step_failover_fail(operation, why.text);
     else
         step_failover_exclude_migrations(operation);

@@ -19,14 +19,12 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/peer_console.h"
 #include "console/model/permission.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/step_move.h"
-#include <ctype.h>
-#include <event2/util.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum {
     /* The connections of a console that was killed need a moment to end. Between the first check
@@ -37,32 +35,15 @@ enum {
     REPEAT_MS = 15000, /* the name */
     LIMIT_MS = 60000,  /* the node may run a MIGRATE first */
     NAME_MAX_BYTES = 1000,
-    TOKEN_DIGITS = 8,
 };
 
 /* --- the name: "slotctl:HOST:PID/TOKEN:0-99,200" at the source, ":receives" at the target --- */
 
 #define RECEIVES "receives"
 
-/* Random, because consoles in different containers can have the same host name and PID. */
-static struct bytes step_others_own_token(void)
-{
-    static char token[TOKEN_DIGITS + 1]; /* slotctl has a single thread */
-    uint32_t random;
-    if (token[0] == '\0') {
-        evutil_secure_rng_get_bytes(&random, sizeof random);
-        snprintf(token, sizeof token, "%0*x", TOKEN_DIGITS, random);
-    }
-    return bytes_of(token);
-}
-
 static void step_others_write_own_name(struct buffer *name)
 {
-    char host[64] = "";
-    gethostname(host, sizeof host - 1);
-    for (char *c = host; *c != '\0'; c++)
-        *c = (char)(isalnum((unsigned char)*c) || *c == '.' ? *c : '-');
-    buffer_printf(name, "slotctl:%s:%d/%s:", host, (int)getpid(), step_others_own_token().data);
+    buffer_printf(name, "slotctl:%s:", peer_console_own_name());
 }
 
 /* Many ranges are shortened to one that contains them. */
@@ -220,8 +201,10 @@ static bool step_others_is_own(const struct other *other)
 bool step_others_yields(const struct other *other)
 {
     const char *slash = other->name.len > 0 ? memchr(other->name.data, '/', other->name.len) : NULL;
-    return slash != NULL && slash + TOKEN_DIGITS < other->name.data + other->name.len &&
-           memcmp(slash + 1, step_others_own_token().data, TOKEN_DIGITS) > 0;
+    return slash != NULL &&
+           slash + PEER_CONSOLE_TOKEN_DIGITS < other->name.data + other->name.len &&
+           memcmp(slash + 1, strchr(peer_console_own_name(), '/') + 1, PEER_CONSOLE_TOKEN_DIGITS) >
+               0;
 }
 
 bool step_others_is_foreign_move(const struct other *other)
