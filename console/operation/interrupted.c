@@ -192,7 +192,8 @@ static bool interrupted_has_restarted(
 {
     const json_t *run_id =
         json_object_get(json_object_get(entry->about, "without_aof"), node->id.text);
-    return json_string_length(run_id) > 0 && !node->replica && finding_has_figures(node) &&
+    return json_string_length(run_id) > 0 && json_object_get(entry->state, "moves_keys") != NULL &&
+           !node->replica && finding_has_figures(node) &&
            strcmp(json_string_value(run_id), node->run_id) != 0;
 }
 

@@ -268,7 +268,8 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "opens_slots", "unconfirmed" };
+    static const char *const inherited[] = { "note", "took_effect", "moves_keys", "opens_slots",
+        "unconfirmed" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
@@ -292,8 +293,9 @@ static const json_t *operation_file_inherit(const struct operation_entries *entr
     for (size_t i = entries->count; i-- > 0;) {
         const struct operation_entry *entry = &entries->items[i];
         if (operation_file_is_repeated(entry, about)) {
-            json_object_update(json_object_get(about, "without_aof"),
-                json_object_get(entry->about, "without_aof"));
+            if (json_object_get(entry->state, "moves_keys") != NULL)
+                json_object_update(json_object_get(about, "without_aof"),
+                    json_object_get(entry->about, "without_aof"));
             return entry->state;
         }
     }
@@ -507,6 +509,11 @@ static void operation_file_set_flag(struct operation_file *file, const char *nam
 void operation_file_took_effect(struct operation_file *file)
 {
     operation_file_set_flag(file, "took_effect");
+}
+
+void operation_file_moves_keys(struct operation_file *file)
+{
+    operation_file_set_flag(file, "moves_keys");
 }
 
 void operation_file_opens_slots(struct operation_file *file)

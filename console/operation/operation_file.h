@@ -53,6 +53,8 @@ const json_t *operation_file_get_note(const struct operation_file *file);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);
+/* Immediately saves that a move has passed its checks, and is about to begin. NULL is fine. */
+void operation_file_moves_keys(struct operation_file *file);
 /* Immediately saves that the operation moves keys with MIGRATE, so that an interruption can leave
  * the keys of a slot on two nodes. NULL is fine. */
 void operation_file_opens_slots(struct operation_file *file);

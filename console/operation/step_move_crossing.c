@@ -35,6 +35,7 @@
 #include "console/model/model.h"
 #include "console/model/permission.h"
 #include "console/model/view.h"
+#include "console/operation/operation_file.h"
 #include "console/operation/step_move.h"
 #include "console/operation/step_move_others.h"
 #include <event2/event.h>
@@ -111,6 +112,7 @@ static void step_crossing_go_on(struct operation *operation)
 
 static void step_crossing_enter(struct operation *operation)
 {
+    operation_file_moves_keys(step_file(operation->whole));
     step_count_begin(operation);
     step_move_replicas_begin(operation);
 }
@@ -271,6 +273,10 @@ static void step_crossing_answered(struct operation *operation)
         step_crossing_is_found(operation);
     else if (crossing->diverted >= 0)
         step_crossing_fail_diverted(operation);
+    else if (crossing->target_changes)
+        step_crossing_fail(operation, operation->move->target,
+            "another slotctl is changing the target, and may restart it: try again when that has "
+            "ended");
     else if (crossing->target_hangs)
         step_crossing_fail(operation, operation->move->target, "the target doesn't answer");
     else if (crossing->error[0] != '\0')
@@ -383,19 +389,6 @@ static bool step_crossing_crosses(const struct other *other, enum crossing_end e
     return end == CROSSING_SOURCE ? step_others_receives(other) : step_others_gives(other, &slots);
 }
 
-/* `rolling` restarts a primary without slots as it is, with no failover. */
-static void step_crossing_find_restart(struct operation *operation, struct bytes clients)
-{
-    struct move_crossing *crossing = &operation->move->crossing;
-    const struct plan_node *target = &operation->plan.nodes[operation->move->target];
-    if (crossing->begun || target->slots_before > 0 ||
-        changes_check_others(clients, &target->address, NULL))
-        return;
-    snprintf(crossing->found, sizeof crossing->found,
-        "another slotctl is changing %s, and may restart it", target->name);
-    crossing->sure = crossing->must_yield = true;
-}
-
 static void step_crossing_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -414,8 +407,11 @@ static void step_crossing_on_clients(
         else if (end == CROSSING_TARGET && !crossing->begun && reply != NULL)
             step_crossing_ask_other_primaries(operation);
     }
-    if (end == CROSSING_TARGET)
-        step_crossing_find_restart(operation, list);
+    /* `rolling` restarts a primary without slots with no failover. The plan is outdated then. */
+    if (end == CROSSING_TARGET && !crossing->entered &&
+        operation->plan.nodes[node].slots_before == 0)
+        crossing->target_changes =
+            !changes_check_others(list, &operation->plan.nodes[node].announced, NULL);
     bool has_rival = false; /* its commands look like those of another tool */
     for (struct bytes rest = list; step_others_next(&rest, &other);)
         has_rival |= step_crossing_crosses(&other, end);

@@ -235,22 +235,18 @@ Test(console_rolling_resume, no_slot_moves_to_a_node_that_is_about_to_be_restart
 {
     struct cluster *cluster = cluster_start(1, 0, "cluster-announce-ip 127.0.0.1\n");
     struct node *idle = cluster_add_node(cluster, NULL);
-    int status;
     cluster_meet_node(cluster, idle);
     cluster_wait_ok(cluster, 20000);
     pid_t rolling = start_slow_rolling(cluster);
     setenv("XDG_STATE_HOME", scratch_path("other"), 1);
-    file_write_text(scratch_path("move"), "");
-    pid_t move =
-        slotctl_start(scratch_path("move"), scratch_printf("-p %d --yes reshard --to %d --range 0",
-                                                cluster_first_port(cluster), node_port(idle)));
-    wait_until(SLOTCTL_LIMIT_MS,
-        slotctl_has_ended(move) || strstr(file_read(scratch_path("move"), NULL), "may restart it"));
-    cr_expect_neq(cluster_owner_of_slot(cluster, 0), idle);
+    const char *move = scratch_printf(
+        "-p %d --yes reshard --to %d --range 0", cluster_first_port(cluster), node_port(idle));
+    cr_expect(slotctl("%s", move) == 1 && slotctl_printed("may restart it"), "%s", slotctl_output);
+    node_stop(idle);
+    node_restart(idle);
     shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go");
     waitpid(rolling, NULL, 0);
-    waitpid(move, &status, 0);
-    cr_expect_eq(status, 0, "%s", file_read(scratch_path("move"), NULL));
+    cr_expect_eq(slotctl("%s", move), 0, "%s", slotctl_output);
 }
 
 Test(console_rolling_resume, ends_if_the_node_is_forgotten_during_its_restart, LONG_TEST)
