@@ -21,11 +21,6 @@ static size_t changes_write_own(char *text, size_t size)
     return (size_t)snprintf(text, size, "%s%s:", changes_prefix, peer_console_own_name());
 }
 
-static const struct address *changes_address_of(const struct model_node *node)
-{
-    return node->announced.port != 0 ? &node->announced : &node->address;
-}
-
 void changes_announce(struct model *model, const struct address *nodes, size_t count)
 {
     char address[ADDRESS_TEXT_MAX];
@@ -35,8 +30,9 @@ void changes_announce(struct model *model, const struct address *nodes, size_t c
     model->changing_since = client_now();
     for (size_t i = 0; i < count && len + ADDRESS_TEXT_MAX + 1 < size; i++) {
         int node = model_find_address(model, &nodes[i]);
-        address_format(
-            address, node != MODEL_NOBODY ? changes_address_of(model->nodes[node]) : &nodes[i]);
+        struct address known =
+            node != MODEL_NOBODY ? model_node_peer_address(model->nodes[node]) : nodes[i];
+        address_format(address, &known);
         len +=
             (size_t)snprintf(model->changing + len, size - len, "%s%s", i > 0 ? "," : "", address);
     }
@@ -133,10 +129,12 @@ static void changes_take_name(struct model *model, const struct peer_console *pe
     for (struct bytes rest = changes_read_addresses(peer); rest.len > 0;) {
         if (!address_parse(bytes_cut(&rest, ','), &address, &error))
             continue;
-        for (size_t i = 0; i < model->node_count; i++)
-            if (address_equal(changes_address_of(model->nodes[i]), &address) ||
+        for (size_t i = 0; i < model->node_count; i++) {
+            struct address known = model_node_peer_address(model->nodes[i]);
+            if (address_equal(&known, &address) ||
                 address_equal(&model->nodes[i]->address, &address))
                 changes_take_node(model->nodes[i], peer);
+        }
     }
 }
 

@@ -139,9 +139,33 @@ static void merge_take_line(struct model_node *node, const struct model_view_nod
     bool reached = node->heard_at != 0 && node->trouble[0] == '\0';
     if (line->address.ip[0] == '\0' || line->address.port == 0)
         return;
+    if (strcmp(node->announced.ip, line->address.ip) != 0)
+        node->new_ip[0] = '\0';
     node->announced = line->address;
     if (!reached)
-        node->address = line->address;
+        node->address = model_node_peer_address(node);
+}
+
+/* The announced IP address counts as long as any other node is connected to it there. */
+static void merge_find_new_ip(struct model *model, int index, int64_t now, int64_t fresh_ms)
+{
+    struct model_node *node = model->nodes[index];
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *line =
+            i != index && model_node_is_usable(model->nodes[i], now, fresh_ms)
+                ? model_find_line(model, i, index)
+                : NULL;
+        if (line == NULL || !line->node->connected ||
+            line->node->flags & (NODE_PFAIL | NODE_FAIL | NODE_HANDSHAKE))
+            continue;
+        const char *ip = line->node->address.ip;
+        if (strcmp(ip, node->announced.ip) == 0) {
+            node->new_ip[0] = '\0';
+            return;
+        }
+        if (!model_node_is_localhost(ip))
+            memcpy(node->new_ip, ip, sizeof node->new_ip);
+    }
 }
 
 static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t fresh_ms,
@@ -159,6 +183,7 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
             continue;
         node->member |= known[i] || (model->node_count == 1 && line->node->range_count > 0);
         merge_take_line(node, line->node);
+        merge_find_new_ip(model, (int)i, now, fresh_ms);
         memcpy(node->hostname, node->view.hostname, sizeof node->hostname);
         if (model->rounds > 0 && node->replica && node_id_is_set(&node->primary) &&
             (!was_replica || !node_id_equal(&old_primary, &node->primary))) {

@@ -199,7 +199,8 @@ int model_any_node(const struct model *model)
 int model_find_address(const struct model *model, const struct address *address)
 {
     for (size_t i = 0; i < model->node_count; i++)
-        if (address_equal(&model->nodes[i]->address, address))
+        if (address_equal(&model->nodes[i]->address, address) ||
+            (address->port != 0 && address_equal(&model->nodes[i]->alias, address)))
             return (int)i;
     return MODEL_NOBODY;
 }

@@ -86,21 +86,33 @@ bool model_node_is_ip(const char *host)
     return strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
 }
 
+bool model_node_is_localhost(const char *host)
+{
+    return strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0 ||
+           strcmp(host, "localhost") == 0;
+}
+
 /* Redis calls itself 127.0.0.1 if another node has met it at that address. */
 const char *model_node_host(const struct model_node *node)
 {
-    const char *announced = node->announced.ip;
-    bool is_local = strcmp(announced, "127.0.0.1") == 0 || strcmp(announced, "::1") == 0;
-    return announced[0] == '\0' || (is_local && model_node_is_ip(node->address.ip))
+    const char *announced = node->new_ip[0] != '\0' ? node->new_ip : node->announced.ip;
+    return announced[0] == '\0' ||
+                   (model_node_is_localhost(announced) && model_node_is_ip(node->address.ip))
                ? node->address.ip
                : announced;
 }
 
+struct address model_node_peer_address(const struct model_node *node)
+{
+    struct address address = node->announced.port != 0 ? node->announced : node->address;
+    if (node->new_ip[0] != '\0')
+        memcpy(address.ip, node->new_ip, sizeof address.ip);
+    return address;
+}
+
 struct address model_node_own_address(const struct model_node *node)
 {
-    if (node->announced.port == 0)
-        return node->address;
-    struct address address = node->announced;
+    struct address address = model_node_peer_address(node);
     snprintf(address.ip, sizeof address.ip, "%s", model_node_host(node));
     return address;
 }

@@ -216,6 +216,10 @@ struct model_node {
     size_t place;             /* in model->by_id */
     struct address address;   /* where we connect to it */
     struct address announced; /* where other nodes connect to it; empty: not known */
+    /* After a change of IP address, Redis and Valkey keep reporting the old one as their own. This
+     * is the one at which other nodes reach it; empty: the announced one. */
+    char new_ip[ADDRESS_IP_MAX];
+    struct address alias; /* the seed that led to it, if that is no longer `address` */
     char hostname[ADDRESS_HOST_MAX];
 
     bool replica;
@@ -369,10 +373,13 @@ int64_t model_node_count_connections(const struct model_node *node);
 bool model_node_is_slotd(const struct model_node *node);
 /* A node that the user has specified by host name keeps that name as its address. */
 bool model_node_is_ip(const char *host);
+bool model_node_is_localhost(const char *host);
 /* The IP address that identifies its host: the announced one if that is known, because the user may
  * have named a node by another, such as 127.0.0.1. It belongs to the node. */
 const char *model_node_host(const struct model_node *node);
-/* That host with the announced port. Unlike `address`, it doesn't depend on what the user has named
+/* The announced address, corrected by new_ip; `address` if there is none. */
+struct address model_node_peer_address(const struct model_node *node);
+/* model_node_host() with the announced port. Unlike `address`, it doesn't depend on what the user has named
  * as the seed. */
 struct address model_node_own_address(const struct model_node *node);
 bool model_node_shares_host(const struct model_node *one, const struct model_node *other);

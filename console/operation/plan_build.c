@@ -32,12 +32,9 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     node->lacks_aof =
         from->figures.aof == MODEL_AOF_OFF || from->figures.aof == MODEL_AOF_INCOMPLETE;
     memcpy(node->run_id, from->run_id, sizeof node->run_id);
-    node->announced = from->announced;
-    if (from->announced.ip[0] == '\0') { /* it has met no node, and knows only its ports */
-        node->announced = from->address;
-        if (from->has_view)
-            node->announced.bus_port = model_view_own(&from->view)->address.bus_port;
-    }
+    node->announced = model_node_peer_address(from);
+    if (from->announced.ip[0] == '\0' && from->has_view) /* it has met no node yet */
+        node->announced.bus_port = model_view_own(&from->view)->address.bus_port;
     model_node_name(model, index, node->name, sizeof node->name);
     if (from->shard >= 0)
         snprintf(node->letter, sizeof node->letter, "%s", model->shards[from->shard].letter);

@@ -82,3 +82,25 @@ Test(balancer, rolling_names_a_node_by_its_own_address, VARIANT_TEST)
         1);
     cr_expect(slotctl_printed("is changing this node"), "%s", slotctl_output);
 }
+
+Test(balancer, no_node_is_named_after_the_balancer, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *replica = cluster->nodes[1];
+    int port = start_balancer(replica, replica);
+    cr_expect(
+        wait_for(20000, slotctl("-p %d --dry-run failover %d", port, node_port(replica)) == 0),
+        "%s", slotctl_output);
+}
+
+/* The node's own address is unreachable, so slotctl stays with the seed. */
+Test(balancer, each_connection_through_the_balancer_is_checked, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    struct node *named = cluster->nodes[1], *other = cluster->nodes[2];
+    cr_expect_eq(
+        slotctl("-p %d --map %s=127.0.0.1:%d --yes remove %s", start_balancer(named, other),
+            node_address(named), port_reserve(), node_id(named)),
+        1, "%s", slotctl_output);
+    cr_expect(node_has_role(other, "slave"));
+}

@@ -993,3 +993,20 @@ Test(console_model, a_malformed_view_is_explained)
         cr_assert_not_null(strstr(error.text, cases[i].why), "%s", error.text);
     }
 }
+
+Test(console_model, a_node_that_reports_its_old_ip_is_known_by_the_new_one)
+{
+    make_healthy();
+    for (int i = 0; i < NODES; i++) {
+        struct buffer text = { 0 };
+        write_cluster_nodes(&text, i, healthy, NODES);
+        memcpy(memmem(text.data, text.len, "127.0.0.1:7004", 14),
+            i == 3 ? "10.0.0.11" : "10.0.0.22", 9);
+        cr_assert(model_build_view(model, index_of(i), buffer_bytes(&text), now, unix_now));
+        buffer_free(&text);
+    }
+    merge();
+    struct address own = model_node_own_address(model->nodes[index_of(3)]);
+    cr_expect_str_eq(own.ip, "10.0.0.22");
+    cr_expect_str_eq(model->nodes[index_of(3)]->announced.ip, "10.0.0.11");
+}
