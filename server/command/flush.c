@@ -96,8 +96,6 @@ static void flush_empty_databases(struct call *call, bool all, struct flush *flu
     if (call_from_client(call) && !(condition_all() & CONDITION_REPLICA) &&
         journal_is_active(journal))
         call->session->write_offset = journal_append(journal, (int)call->database, &name, 1);
-    if (call_from_client(call) && (all || store_databases(call->store) == 1))
-        persistence_note_flush();
     if (all)
         store_unlock_unused(call->store);
     for (size_t i = 0; i < flush->slot_count; i += SLOT_COUNT)
@@ -254,6 +252,8 @@ static void flush_run(struct call *call, bool all)
         flush_empty_databases(call, all, flush);
         call_no_effect(call);
     }
+    if (call_from_client(call) && (all || store_databases(call->store) == 1))
+        persistence_note_flush();
     tracking_flush(call->executor);
     call_changed(call);
     flush_finish(call, flush, lazily);

@@ -520,6 +520,11 @@ Test(last_copy_replica, replica_does_not_undo_a_flush_between_two_restarts, LONG
     restart_twice("FLUSHALL", 0);
 }
 
+Test(last_copy_replica, replica_does_not_undo_the_flush_of_a_script, LONG_TEST)
+{
+    restart_twice("EVAL return(redis.call('FLUSHALL')) 0", 0);
+}
+
 Test(last_copy_replica, primary_that_adds_a_key_between_two_restarts_is_replaced, LONG_TEST)
 {
     restart_twice("SET {06S}new 1", KEYS);
