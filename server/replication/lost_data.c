@@ -130,14 +130,15 @@ struct lost_data_answer {
 };
 
 /* For Redis and Valkey. They report a base size of 0 if they found no file, but also for an empty
- * base without an RDB preamble. So the writes since the start must explain the size, too. */
+ * base without an RDB preamble. So a file that has grown counts as new only if clients may just have
+ * loaded their functions, and a takeover can lose no keys. */
 static bool lost_data_has_loaded_aof(struct bytes info)
 {
-    int64_t size = lost_data_find_number(info, "\naof_current_size:");
     bool is_new = lost_data_find_number(info, "\naof_base_size:") == 0 &&
-                  size / 2 < lost_data_find_number(info, "\ntotal_net_input_bytes:") &&
-                  lost_data_is_clearly_less(lost_data_find_keys(info));
-    return size > EMPTY_AOF && !is_new;
+                  lost_data_find_number(info, "\nrdb_changes_since_last_save:") > 0 &&
+                  lost_data_find_keys(info) == 0 &&
+                  lost_data_find_number(info, "\nnumber_of_libraries:") > 0;
+    return lost_data_find_number(info, "\naof_current_size:") > EMPTY_AOF && !is_new;
 }
 
 /* slotd reports this directly. An RDB file without keys, as after FLUSHALL, shows

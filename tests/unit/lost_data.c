@@ -142,12 +142,14 @@ Test(lost_data, offset_of_provisional_data_proves_nothing)
     cr_expect_eq(judge(AOF "9000\r\nprovisional_origin:" OTHER), LOST_DATA_SOME);
 }
 
-Test(lost_data, writes_to_a_new_append_only_file_of_redis_were_not_loaded)
+Test(lost_data, library_in_a_new_append_only_file_of_redis_was_not_loaded)
 {
-#define GROWN "aof_current_size:5000\r\ntotal_net_input_bytes:"
-    cr_expect_eq(judge(GROWN "5000\r\naof_base_size:0"), LOST_DATA_SOME);
-    cr_expect_eq(judge(GROWN "5000\r\naof_base_size:89"), LOST_DATA_LATE);
-    cr_expect_eq(judge(GROWN "200\r\naof_base_size:0"), LOST_DATA_LATE);
+#define GROWN "aof_current_size:5000\r\nnumber_of_libraries:1\r\nrdb_changes_since_last_save:"
+    whole_store_set_text(store, 0, "second", "value");
+    cr_expect_eq(judge(GROWN "1\r\naof_base_size:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(GROWN "1\r\naof_base_size:89"), LOST_DATA_LATE);
+    cr_expect_eq(judge(GROWN "0\r\naof_base_size:0"), LOST_DATA_LATE);
+    cr_expect_eq(judge(GROWN "1\r\naof_base_size:0\r\ndb0:keys=1"), LOST_DATA_LATE);
 }
 
 Test(lost_data, save_is_no_write)
