@@ -240,6 +240,9 @@ static bool lost_keys_has_loaded(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
+    if (figures->loaded_offset > 0 && seen->replid[0] != '\0' &&
+        strcmp(figures->loaded_replid, seen->replid) == 0 && figures->loaded_offset >= seen->offset)
+        return true;
     if (model_node_deletes_strays(node) || model_node_may_hide_keys(node))
         return figures->loaded_keys == seen->keys && figures->second_offset <= 0;
     return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);
@@ -464,6 +467,9 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
+    else if (!seen->is_replica && strcmp(seen->run_id, node->run_id) == 0)
+        text_print(text.text, sizeof text.text,
+            "has been a replica since, and may have lost them in a full sync");
     else if (lost_keys_was_last_copy(seen, node)) /* it was a primary already when they were seen */
         text_print(text.text, sizeof text.text,
             "%s without them, and no replica that answers still has them",

@@ -24,6 +24,16 @@ int64_t lost_keys_count_rolled_back(
     return recovery_count_rolled_back(&related, node);
 }
 
+/* Whether PINGs, and the requests of a few WAITs after the last write, can have this length. */
+static bool lost_keys_may_be_control(int64_t bytes)
+{
+    enum { WAITS = 3, GETACK = sizeof "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n" - 1 };
+    for (int waits = 0; waits <= WAITS && waits * GETACK <= bytes; waits++)
+        if ((bytes - waits * GETACK) % RECOVERY_PING_BYTES == 0)
+            return true;
+    return false;
+}
+
 bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
 {
@@ -36,7 +46,7 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
      * restored. */
     bool certain = !lost_keys_was_last_copy(seen, node) &&
                    recovery_count_rolled_back(seen, node) > 0 &&
-                   !(seen->is_replica && (bytes % RECOVERY_PING_BYTES == 0 || seen->expires > 0));
+                   !(seen->is_replica && (lost_keys_may_be_control(bytes) || seen->expires > 0));
     *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text,
         "shard %s %s lost at least %s of writes: %s was restarted with an older RDB file",

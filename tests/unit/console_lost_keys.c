@@ -647,3 +647,20 @@ Test(console_lost_keys, keys_that_await_their_first_snapshot_are_noted)
         cr_expect_eq(fake_cluster_finding(model, "no-snapshot") != NULL, i == 0);
     }
 }
+
+Test(console_lost_keys, keys_that_were_deleted_after_a_complete_load_are_not_lost)
+{
+    struct model_event loss;
+    come_back("run_id:b\r\nloaded_replid:old\r\nloaded_offset:100");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+    come_back("run_id:b\r\nloaded_replid:old\r\nloaded_offset:50");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
+}
+
+Test(console_lost_keys, two_failovers_are_not_called_a_restart)
+{
+    struct model_event loss;
+    come_back("run_id:a\r\nmaster_replid:third\r\nmaster_replid2:second\r\nsecond_repl_offset:200");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "has been a replica since"), "%s", loss.text);
+}
