@@ -648,12 +648,11 @@ Test(console_lost_keys, keys_that_await_their_first_snapshot_are_noted)
     }
 }
 
-Test(console_lost_keys, keys_that_were_deleted_after_a_complete_load_are_not_lost)
+/* The offset comes from an increment, and the base may have been replaced. */
+Test(console_lost_keys, the_offset_of_an_append_only_file_does_not_prove_its_keys)
 {
     struct model_event loss;
     come_back("run_id:b\r\nloaded_replid:old\r\nloaded_offset:100");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
-    come_back("run_id:b\r\nloaded_replid:old\r\nloaded_offset:50");
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
 }
 
