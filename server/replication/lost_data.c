@@ -130,14 +130,15 @@ struct lost_data_answer {
 };
 
 /* For Redis and Valkey. They report a base size of 0 if they found no file, but also for an empty
- * base without an RDB preamble. So a file that has grown counts as new only if clients may just have
- * loaded their functions, and a takeover can lose no keys. */
+ * base without an RDB preamble. Loaded commands count as changes. So a file that has grown counts as
+ * new only if its function libraries explain all of them. */
 static bool lost_data_has_loaded_aof(struct bytes info)
 {
-    bool is_new = lost_data_find_number(info, "\naof_base_size:") == 0 &&
-                  lost_data_find_number(info, "\nrdb_changes_since_last_save:") > 0 &&
-                  lost_data_find_keys(info) == 0 &&
-                  lost_data_find_number(info, "\nnumber_of_libraries:") > 0;
+    int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
+    bool is_new = libraries > 0 && lost_data_find_keys(info) == 0 &&
+                  lost_data_find_number(info, "\naof_base_size:") == 0 &&
+                  lost_data_find_number(info, "\nrdb_saves:") == 0 &&
+                  lost_data_find_number(info, "\nrdb_changes_since_last_save:") == libraries;
     return lost_data_find_number(info, "\naof_current_size:") > EMPTY_AOF && !is_new;
 }
 
@@ -194,6 +195,11 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
     /* Any deletion would have advanced the offset. */
     if ((end == 0 || (lack != LACK_NO && end > 0)) && answer->keys == 0)
+        return LACK_YES;
+    /* This node has every command of the file, so the base that precedes them must be wrong. */
+    if (answer->keys == 0 && answer->is_untouched && end > 0 && end <= question->have->offset &&
+        question->have->id[0] &&
+        bytes_is(lost_data_find(info, "\nloaded_replid:"), question->have->id))
         return LACK_YES;
     return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;
 }

@@ -148,8 +148,14 @@ Test(lost_data, library_in_a_new_append_only_file_of_redis_was_not_loaded)
     whole_store_set_text(store, 0, "second", "value");
     cr_expect_eq(judge(GROWN "1\r\naof_base_size:0"), LOST_DATA_SOME);
     cr_expect_eq(judge(GROWN "1\r\naof_base_size:89"), LOST_DATA_LATE);
-    cr_expect_eq(judge(GROWN "0\r\naof_base_size:0"), LOST_DATA_LATE);
+    cr_expect_eq(judge(GROWN "615\r\naof_base_size:0"), LOST_DATA_LATE);
     cr_expect_eq(judge(GROWN "1\r\naof_base_size:0\r\ndb0:keys=1"), LOST_DATA_LATE);
+}
+
+Test(lost_data, file_without_keys_at_the_same_position_has_lost_its_base)
+{
+    cr_expect_eq(judge(AOF "5000\r\nloaded_replid:" STREAM), LOST_DATA_SOME);
+    cr_expect_eq(judge(AOF "5018\r\nloaded_replid:" STREAM), LOST_DATA_LATE, "FLUSHALL");
 }
 
 Test(lost_data, save_is_no_write)
