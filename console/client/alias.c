@@ -10,18 +10,16 @@ struct alias *alias_find(const struct aliases *aliases, const struct address *ad
     return NULL;
 }
 
-void alias_set(struct aliases *aliases, const struct address *address, const struct node_id *id,
-    const struct address *announced)
+void alias_set(struct aliases *aliases, struct alias alias)
 {
-    struct alias *alias = alias_find(aliases, address);
-    if (alias == NULL && address_equal(address, announced))
-        return;
-    if (alias == NULL) {
+    struct alias *known = alias_find(aliases, &alias.address);
+    if (known != NULL) {
+        alias.is_shared = known->is_shared;
+        *known = alias;
+    } else if (!address_equal(&alias.address, &alias.announced)) {
         MEMORY_RESERVE(aliases->items, aliases->capacity, aliases->count + 1);
-        alias = &aliases->items[aliases->count++];
-        alias->is_shared = false;
+        aliases->items[aliases->count++] = alias;
     }
-    *alias = (struct alias){ *address, *announced, *id, alias->is_shared };
 }
 
 bool alias_has_replied(const struct alias *alias, struct bytes cluster_nodes)

@@ -11,7 +11,8 @@
 struct alias {
     struct address address, announced;
     struct node_id id;
-    bool is_shared; /* it has led to another node */
+    bool is_verified; /* the node has answered at the announced address, too */
+    bool is_shared;   /* it has led to another node */
 };
 
 /* Starts as all zeroes. The owner frees `items`. */
@@ -20,9 +21,8 @@ struct aliases {
     size_t count, capacity;
 };
 
-/* Records that this node has answered at `address`. */
-void alias_set(struct aliases *aliases, const struct address *address, const struct node_id *id,
-    const struct address *announced);
+/* Records that the node has answered at alias.address. Keeps an earlier is_shared. */
+void alias_set(struct aliases *aliases, struct alias alias);
 /* NULL: the address is no alias. The result is valid until the next alias_set. */
 struct alias *alias_find(const struct aliases *aliases, const struct address *address);
 /* Whether this reply to CLUSTER NODES is from the alias's node. */

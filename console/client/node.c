@@ -201,7 +201,7 @@ void client_node_set_address(struct client_node *node, const struct address *add
         if (node->stream != NULL)
             node_fail(node, "has changed its address");
         node->address = *address;
-        node->bypasses_alias = false;
+        node->bypass.port = 0;
         node->pause_until = 0;
         node_leave(node);
     }

@@ -57,7 +57,7 @@ static struct alias *node_alias(const struct client_node *node)
 static struct address node_target(const struct client_node *node)
 {
     return address_map_find(&client_options(node->client)->map,
-        node->bypasses_alias ? &node_alias(node)->announced : &node->address);
+        node->bypass.port != 0 ? &node->bypass : &node->address);
 }
 
 void node_write_address(const struct client_node *node, char *out)
@@ -291,7 +291,7 @@ static void node_become_ready(struct client_node *node)
 
 /* --- aliases --- */
 
-/* A node that replies with an error, such as BUSY, must remain reachable for the repair. */
+/* A node that replies with an error, such as BUSY, is accepted only if there is no other way to it. */
 static void node_on_identified(void *context, struct client_answer *answer)
 {
     struct client_node *node = context;
@@ -299,8 +299,8 @@ static void node_on_identified(void *context, struct client_answer *answer)
     if (answer->result != CLIENT_ANSWERED)
         return; /* the connection has ended, which fails the other requests, too */
     struct alias *alias = node_alias(node);
-    if (answer->error != NULL || !reply_text(answer->reply, &text) ||
-        alias_has_replied(alias, text)) {
+    bool has_told = answer->error == NULL && reply_text(answer->reply, &text);
+    if (alias == NULL || (has_told ? alias_has_replied(alias, text) : !alias->is_verified)) {
         node_become_ready(node);
         return;
     }
@@ -316,7 +316,7 @@ static void node_identify(struct client_node *node)
 {
     const struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
     const struct client_request *first = TAILQ_FIRST(&node->queue);
-    if (node->bypasses_alias || node_alias(node) == NULL) {
+    if (node->bypass.port != 0 || node_alias(node) == NULL) {
         node_become_ready(node);
         return;
     }
@@ -551,7 +551,8 @@ static void node_start_reading(struct client_node *node)
 void node_connect(struct client_node *node)
 {
     const struct alias *alias = node_alias(node);
-    node->bypasses_alias = alias != NULL && alias->is_shared;
+    node->bypass =
+        alias != NULL && alias->is_shared ? alias->announced : (struct address){ .port = 0 };
     struct address target = node_target(node);
     struct sockaddr_storage to;
     socklen_t len;

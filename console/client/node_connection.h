@@ -26,7 +26,7 @@ struct client_node {
     size_t unanswered_bytes;    /* fed to the reader since the last whole answer */
     bool answered;              /* an answer has arrived on this connection */
     bool connected;             /* the node accepted the last connection */
-    bool bypasses_alias;        /* that connection went to the announced address, see alias.h */
+    struct address bypass;      /* where it went instead of an alias (alias.h); port 0: nowhere */
     bool port_closed;           /* it ended with ECONNREFUSED */
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;

@@ -260,7 +260,7 @@ static void findings_find_last_copy(
                 "%ssave the primary's keys, so that slotctl restore FILE --missing can add them "
                 "later (this also brings back keys that were deleted after its last save): "
                 "redis-cli -h %s -p %u --rdb FILE. Then ",
-                own, primary->address.ip, primary->address.port);
+                own, model_node_shown_address(primary).ip, model_node_shown_address(primary).port);
         }
         finding_advise(finding,
             "%s%s%sunless clients have deleted these keys, %slet %s take over before you repair "

@@ -349,7 +349,7 @@ static bool findings_has_successor(const struct model *model, int second, int ow
 static void findings_add_succeeded(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, int second, int owner)
 {
-    const struct address *address = &model->nodes[second]->address;
+    struct address address = model_node_shown_address(model->nodes[second]);
     struct finding_text name = finding_node_name(model, second),
                         successor = finding_node_name(model, owner);
     struct finding *finding = finding_add(findings, row, model, second,
@@ -365,7 +365,7 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
             "to keep these writes, save the data of %s first: redis-cli -h %s -p %u --rdb FILE, "
             "and later slotctl restore FILE --missing for new keys, and --replace --match PATTERN "
             "for changed ones. Then restore its access to the cluster bus ports of the other nodes",
-            name.text, address->ip, address->port);
+            name.text, address.ip, address.port);
 }
 
 /* Whether only the second owner has forgotten the owner. */
@@ -397,14 +397,14 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     finding_set_slots(finding, set);
     if (findings_advise_on_old_id(finding, model, owner))
         return;
-    const struct address *address = &model->nodes[second]->address;
+    struct address address = model_node_shown_address(model->nodes[second]);
     if (is_unknown && !forgotten) /* it can't give slots to a node that it doesn't know */
         finding_advise(finding,
             "%s has forgotten the owner of these slots, so its data may be stale. Keep clients "
             "away from it, and back it up: redis-cli -h %s -p %u --rdb FILE. Then run CLUSTER MEET "
             "on it with the address of %s. Afterwards, slotctl restore FILE --missing restores any "
             "missing keys, including deleted ones",
-            finding_node_name(model, second).text, address->ip, address->port,
+            finding_node_name(model, second).text, address.ip, address.port,
             finding_node_name(model, owner).text);
     else
         finding_set_repair(finding, model, REPAIR_SECOND_OWNER, to);

@@ -365,7 +365,8 @@ static bool guard_check_holder(
         "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s -p %u "
         "--rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl restore FILE "
         "--missing adds the missing keys; --replace also restores the newer values%s",
-        name.text, keys.text, others.text, holder_name.text, node->address.ip, node->address.port,
+        name.text, keys.text, others.text, holder_name.text, model_node_shown_address(node).ip,
+        model_node_shown_address(node).port,
         may_have_all ? ". To delete them without a copy, add --accept-loss" : "");
 }
 

@@ -6,12 +6,13 @@
 
 static bool model_has_one_host(const struct model *model)
 {
-    const char *host = NULL;
+    struct address first = { .port = 0 };
     for (size_t i = 0; i < model->node_count; i++) {
-        const char *ip = model->nodes[i]->address.ip;
-        if (ip[0] != '\0' && host != NULL && strcmp(host, ip) != 0)
+        struct address shown = model_node_shown_address(model->nodes[i]);
+        if (first.ip[0] == '\0')
+            first = shown;
+        else if (shown.ip[0] != '\0' && strcmp(first.ip, shown.ip) != 0)
             return false;
-        host = ip[0] != '\0' ? ip : host;
     }
     return true;
 }
@@ -33,13 +34,14 @@ const char *model_node_name(const struct model *model, int index, char *name, si
         return name;
     }
     const struct model_node *node = model->nodes[index];
+    struct address shown = model_node_shown_address(node);
     if (node->address.ip[0] == '\0' || node->address.port == 0 ||
         model_has_foreign_address(model, node))
         snprintf(name, size, "%.8s", node->id.text);
     else if (model_has_one_host(model))
-        snprintf(name, size, "%u", node->address.port);
+        snprintf(name, size, "%u", shown.port);
     else
-        snprintf(name, size, "%s:%u", node->address.ip, node->address.port);
+        snprintf(name, size, "%s:%u", shown.ip, shown.port);
     return name;
 }
 
@@ -136,8 +138,10 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
                      (strcmp(node->address.ip, address.ip) == 0 ||
                          (strcmp(address.ip, "localhost") == 0 &&
                              strcmp(node->address.ip, "127.0.0.1") == 0));
-        named |= model_has_hostname(node, name);
-        model_add_match(&addresses, named || (has_port && node->address.port == port), i);
+        struct address shown = model_node_shown_address(node);
+        named |= model_has_hostname(node, name) || (has_address && address_equal(&shown, &address));
+        model_add_match(&addresses,
+            named || (has_port && (shown.port == port || node->address.port == port)), i);
         model_add_match(&ids,
             name.len > 0 && name.len <= NODE_ID_LEN && node_id_is_set(&node->id) &&
                 strncasecmp(node->id.text, name.data, name.len) == 0,
@@ -199,8 +203,7 @@ int model_any_node(const struct model *model)
 int model_find_address(const struct model *model, const struct address *address)
 {
     for (size_t i = 0; i < model->node_count; i++)
-        if (address_equal(&model->nodes[i]->address, address) ||
-            (address->port != 0 && address_equal(&model->nodes[i]->alias, address)))
+        if (address_equal(&model->nodes[i]->address, address))
             return (int)i;
     return MODEL_NOBODY;
 }

@@ -117,6 +117,17 @@ struct address model_node_own_address(const struct model_node *node)
     return address;
 }
 
+struct address model_node_shown_address(const struct model_node *node)
+{
+    if (!node->seed || node->view.line_count <= 1)
+        return node->address;
+    struct address own = model_node_own_address(node);
+    bool is_local = model_node_is_localhost(node->address.ip) && node->address.port == own.port;
+    return !is_local && (node->at_announced == MODEL_ANNOUNCED_NO_FAULT || node->new_ip[0] != '\0')
+               ? own
+               : node->address;
+}
+
 bool model_node_shares_host(const struct model_node *one, const struct model_node *other)
 {
     return strcmp(model_node_host(one), model_node_host(other)) == 0;

@@ -219,7 +219,7 @@ struct model_node {
     /* After a change of IP address, Redis and Valkey keep reporting the old one as their own. This
      * is the one at which other nodes reach it; empty: the announced one. */
     char new_ip[ADDRESS_IP_MAX];
-    struct address alias; /* the seed that led to it, if that is no longer `address` */
+    bool answers_at_announced; /* for a seed with another address: that has been verified */
     char hostname[ADDRESS_HOST_MAX];
 
     bool replica;
@@ -382,6 +382,10 @@ struct address model_node_peer_address(const struct model_node *node);
 /* model_node_host() with the announced port. Unlike `address`, it doesn't depend on what the user has named
  * as the seed. */
 struct address model_node_own_address(const struct model_node *node);
+/* The address for names and suggested commands. A seed may be a load balancer, which would lead to
+ * another node next time. So this is the node's own address, unless the seed is its port on this
+ * host, or that address is known to be wrong. */
+struct address model_node_shown_address(const struct model_node *node);
 bool model_node_shares_host(const struct model_node *one, const struct model_node *other);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if it lacks JSON, or if one is Redis and the other Valkey; but Valkey reads Redis up to 7.2. */

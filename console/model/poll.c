@@ -81,14 +81,22 @@ static void poll_record(struct model_poll *poll, enum recording_kind kind, const
         recording_add(poll->probing.recording, kind, "", client_wall_clock(), bytes_of(text));
 }
 
+/* If no node answers, all may have moved, and any node that the seed leads to is welcome. */
 static void poll_note_aliases(const struct probing *probing)
 {
+    struct aliases *aliases = client_aliases(probing->client);
+    bool any_answers = false;
     for (size_t i = 0; i < probing->model->node_count; i++) {
         const struct model_node *node = probing->model->nodes[i];
-        struct address own = model_node_own_address(node);
+        bool is_verified = node->answers_at_announced && node->new_ip[0] == '\0';
+        struct alias alias = { node->address,
+            is_verified ? node->announced : model_node_own_address(node), node->id, is_verified };
+        any_answers |= model_node_responds(node);
         if (node->has_view && node->contact == MODEL_ANSWERED)
-            alias_set(client_aliases(probing->client), &node->address, &node->id, &own);
+            alias_set(aliases, alias);
     }
+    if (!any_answers)
+        aliases->count = 0;
 }
 
 static void poll_merge(struct model_poll *poll)

@@ -75,31 +75,6 @@ static int64_t probe_pause(const struct model_probe *probe)
 
 /* A node that has answered CLUSTER NODES counts as healthy. If the rest of its poll has failed, it
  * would seem to have no keys and no limits, so the poll is repeated before it counts. */
-/* Whether the node calls itself localhost, although its cluster uses other addresses, too. */
-static bool probe_is_local_exception(const struct model_probe *probe)
-{
-    const struct model_view *view = &probe->node->view;
-    for (size_t i = 0; model_node_is_localhost(probe->tried.ip) && i < view->line_count; i++)
-        if (!model_node_is_localhost(view->lines[i].node->address.ip))
-            return true;
-    return false;
-}
-
-/* The seed may be a load balancer, which would name another node in the next command. So a node that
- * also answers at its announced address is known by that one from the start. Its own port on this
- * host can't be a load balancer. */
-static void probe_leave_seed(struct model_probe *probe)
-{
-    struct model_node *node = probe->node;
-    if (!probe->has_answered_there || probe->finished != 0 || probe->probing->model->rounds > 0 ||
-        (model_node_is_localhost(node->address.ip) && node->address.port == probe->tried.port) ||
-        probe_is_local_exception(probe))
-        return;
-    node->alias = node->address;
-    node->address = probe->tried;
-    client_node_set_address(probe->connection, &node->address);
-}
-
 static void probe_finish(struct model_probe *probe)
 {
     bool is_partial = probe->is_partial && probe->node->contact == MODEL_ANSWERED;
@@ -114,7 +89,6 @@ static void probe_finish(struct model_probe *probe)
         probe->node->slowest_poll_ms = took;
     if (probe->settings_kept_at == probe->started)
         probe_record_settings(probe);
-    probe_leave_seed(probe);
     probe->finished = probe->started;
     if (probe->again) {
         probe->again = false;
@@ -220,26 +194,27 @@ static void probe_poll_outdated(const struct model *model)
 
 /* The request was CLUSTER NODES, because the user may be denied CLUSTER MYID. */
 static enum model_announced probe_judge_announced(
-    struct model_probe *probe, const struct client_answer *answer)
+    struct model_node *node, const struct client_answer *answer)
 {
     struct bytes text;
     struct model_view view;
     struct error error;
+    node->answers_at_announced = false;
     if (answer->port_closed)
         return MODEL_ANNOUNCED_REFUSES;
     if (answer->error != NULL || !reply_text(answer->reply, &text) ||
         !model_view_parse(text, &view, &error))
         return MODEL_ANNOUNCED_NO_FAULT;
-    probe->has_answered_there = node_id_equal(&model_view_own(&view)->id, &probe->node->id);
+    node->answers_at_announced = node_id_equal(&model_view_own(&view)->id, &node->id);
     model_view_free(&view);
-    return probe->has_answered_there ? MODEL_ANNOUNCED_NO_FAULT : MODEL_ANNOUNCED_OTHER_NODE;
+    return node->answers_at_announced ? MODEL_ANNOUNCED_NO_FAULT : MODEL_ANNOUNCED_OTHER_NODE;
 }
 
 static void probe_take_announced(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     if (answer->result != CLIENT_TIMEOUT) /* a timeout proves nothing: the limit is short */
-        probe->node->at_announced = probe_judge_announced(probe, answer);
+        probe->node->at_announced = probe_judge_announced(probe->node, answer);
     probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->at_announced, "");
     client_node_free(probe->announced);
     probe->announced = NULL;

@@ -93,7 +93,7 @@ Test(balancer, no_node_is_named_after_the_balancer, VARIANT_TEST)
         "%s", slotctl_output);
 }
 
-/* The node's own address is unreachable, so slotctl stays with the seed. */
+/* The node's own address is unreachable, so the command can only fail. */
 Test(balancer, each_connection_through_the_balancer_is_checked, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(1, 2, "");
