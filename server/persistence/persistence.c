@@ -53,7 +53,8 @@ static atomic_bool rewriting; /* the AOF is being rewritten; any thread */
 /* Where the data came from when it was loaded last, for INFO: "aof", "rdb", "primary" or "nothing";
  * "other": from files of another shard. */
 static _Atomic(const char *) loaded_from = "nothing";
-static _Atomic int64_t loaded_ms; /* monotonic: when that was */
+static _Atomic int64_t loaded_ms;    /* monotonic: when that was */
+static _Atomic uint64_t loaded_keys; /* at the end of the load at startup */
 
 struct aof *persistence_aof(void)
 {
@@ -153,7 +154,7 @@ static bool persistence_has_served(void)
     return has_served;
 }
 
-static _Atomic uint64_t early_changes; /* those of that time; any thread */
+static _Atomic uint64_t early_changes; /* from before it served; written by worker 0 */
 
 static void persistence_count_early_changes(void)
 {
@@ -381,6 +382,7 @@ bool persistence_load(bool is_replica, struct error *error)
         data_set_count_keys() > 0 || !has_aof ? data_set_synced_offset() : data_set_aof_offset();
     if (ok && (has_aof || !journal_backlog(journal).active) && offset > journal_offset(journal))
         journal_restart(journal, NULL, offset);
+    atomic_store(&loaded_keys, data_set_count_keys());
     atomic_store(&loaded_ms, clock_monotonic_ms());
     bool is_foreign = data_set_count_keys() > 0 && data_set_synced_offset() < 0;
     atomic_store(&loaded_from, is_foreign ? "other"
@@ -537,6 +539,7 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
+    buffer_printf(out, "loaded_keys:%llu\r\n", (unsigned long long)atomic_load(&loaded_keys));
     buffer_printf(out, "loaded_flush_time:%lld\r\n", (long long)data_set_flushed_ms());
     buffer_printf(
         out, "changes_since_load:%llu\r\n", (unsigned long long)persistence_count_served_changes());

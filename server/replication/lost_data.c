@@ -193,12 +193,12 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
 {
     int64_t end = lost_data_find_number(info, "\nloaded_offset:");
     enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
+    bool was_empty = answer->keys == 0 && lost_data_find_number(info, "\nloaded_keys:") == 0;
     /* Any deletion would have advanced the offset. */
-    if ((end == 0 || (lack != LACK_NO && end > 0)) && answer->keys == 0)
+    if ((end == 0 || (lack != LACK_NO && end > 0)) && was_empty)
         return LACK_YES;
     /* This node has every command of the file, so the base that precedes them must be wrong. */
-    if (answer->keys == 0 && answer->is_untouched && end > 0 && end <= question->have->offset &&
-        question->have->id[0] &&
+    if (was_empty && end > 0 && end <= question->have->offset && question->have->id[0] &&
         bytes_is(lost_data_find(info, "\nloaded_replid:"), question->have->id))
         return LACK_YES;
     return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;

@@ -112,6 +112,7 @@ static const struct field persistence[] = {
     { "loaded_offset", NULL },
     { "loaded_ms_ago", NULL },
     { "loaded_replid", NULL },
+    { "loaded_keys", NULL },
     { "loaded_flush_time", NULL },
     { "changes_since_load", NULL },
     { "provisional_origin", NULL },

@@ -530,6 +530,21 @@ Test(last_copy_replica, primary_that_adds_a_key_between_two_restarts_is_replaced
     restart_twice("SET {06S}new 1", KEYS);
 }
 
+Test(last_copy_replica, flush_just_after_a_complete_load_is_not_undone, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "{06S}", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "FLUSHALL"), "OK") == 0);
+    node_resume(replica);
+    wait_until(20000, count_copies(replica) == 1 || node_has_role(replica, "master"));
+    cr_expect(node_has_role(replica, "slave"));
+}
+
 Test(last_copy_replica, library_that_is_loaded_before_a_primary_serves_is_no_write, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
