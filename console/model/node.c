@@ -113,7 +113,8 @@ struct address model_node_peer_address(const struct model_node *node)
 struct address model_node_own_address(const struct model_node *node)
 {
     struct address address = model_node_peer_address(node);
-    snprintf(address.ip, sizeof address.ip, "%s", model_node_host(node));
+    if (!node->answers_at_announced || address.port == node->address.port)
+        snprintf(address.ip, sizeof address.ip, "%s", model_node_host(node));
     return address;
 }
 

@@ -81,7 +81,7 @@ static void poll_record(struct model_poll *poll, enum recording_kind kind, const
         recording_add(poll->probing.recording, kind, "", client_wall_clock(), bytes_of(text));
 }
 
-/* If no node answers, all may have moved, and any node that the seed leads to is welcome. */
+/* If no node answers, all may have new addresses, so the seed is tried again. */
 static void poll_note_aliases(const struct probing *probing)
 {
     struct aliases *aliases = client_aliases(probing->client);
@@ -95,8 +95,8 @@ static void poll_note_aliases(const struct probing *probing)
         if (node->has_view && node->contact == MODEL_ANSWERED)
             alias_set(aliases, alias);
     }
-    if (!any_answers)
-        aliases->count = 0;
+    for (size_t i = 0; !any_answers && i < aliases->count; i++)
+        aliases->items[i].is_shared = false;
 }
 
 static void poll_merge(struct model_poll *poll)

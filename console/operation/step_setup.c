@@ -181,8 +181,11 @@ static void step_setup_on_last_view(
     if (!step_setup_parse_view(operation, node, reply, error, &view))
         return;
     bool has_slots = model_view_own(&view)->range_count > 0;
+    bool is_planned = node_id_equal(&model_view_own(&view)->id, &operation->plan.nodes[node].id);
     model_view_free(&view);
-    if (has_slots && operation->plan.kind == PLAN_REMOVE)
+    if (!is_planned)
+        step_setup_fail(operation, node, "another node answers at its address");
+    else if (has_slots && operation->plan.kind == PLAN_REMOVE)
         step_setup_fail(operation, node, "it has just received slots");
     else
         step_ask_words(operation, node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
