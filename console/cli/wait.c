@@ -176,8 +176,8 @@ static bool wait_counts(const struct waiting *waiting, const struct model_node *
     return !node_id_is_set(&waiting->only) || node_id_equal(&waiting->only, &node->id);
 }
 
-/* Whether a node refuses slotctl, has been forgotten or promoted, or is a replica that answers but gets no data that it can read, although
- * its primary could send some. */
+/* Whether a node refuses slotctl, has been forgotten or promoted, or is a replica that answers but
+ * gets no data that it can read, although its primary could send some. */
 static bool wait_is_idle(const struct waiting *waiting)
 {
     const struct model *model = waiting->model;
@@ -210,7 +210,8 @@ static bool wait_has_been_idle(struct waiting *waiting)
     return waiting->idle_ms > IDLE_MS;
 }
 
-/* Whether a node that counts has not answered, or has received no data, or the nodes have disagreed, for too long. */
+/* Whether a node that counts has not answered, or has received no data, or the nodes have
+ * disagreed, for too long. */
 static bool wait_is_hopeless(struct waiting *waiting)
 {
     const struct model *model = waiting->model;

@@ -291,7 +291,8 @@ static void node_become_ready(struct client_node *node)
 
 /* --- aliases --- */
 
-/* A node that replies with an error, such as BUSY, is accepted only if there is no other way to it. */
+/* A node that replies with an error, such as BUSY, is accepted only if there is no other way to
+ * it. */
 static void node_on_identified(void *context, struct client_answer *answer)
 {
     struct client_node *node = context;

@@ -1,8 +1,9 @@
 /* How consoles tell each other which nodes they are restarting, adding or replacing, so that the
  * intermediate states of an operation cause no warnings. While a console changes nodes, its
- * connections to all nodes are named "slotctl-changes:HOST:PROCESS/TOKEN:IP:PORT,IP:PORT", with the addresses that the nodes announce. Other consoles
- * read CLIENT LIST when they have a finding about a node. If a console dies, its connections close
- * too. Only some clients are trusted (peer_console.h), and for a limited time.
+ * connections to all nodes are named "slotctl-changes:HOST:PROCESS/TOKEN:IP:PORT,IP:PORT", with the
+ * addresses that the nodes announce. Other consoles read CLIENT LIST when they have a finding about
+ * a node. If a console dies, its connections close too. Only some clients are trusted
+ * (peer_console.h), and for a limited time.
  *
  * A replica must not be promoted while it is about to be restarted. So `rolling` and a failover each
  * name a connection to that node first, and then look for the other's name in its CLIENT LIST: at
@@ -27,7 +28,8 @@ bool changes_are_wanted(const struct model *model, const struct model_node *node
 /* Processes the reply. asked_at is the client_now() of the request; `user` is this console's. */
 void changes_take(
     struct model *model, struct bytes client_list, const char *user, int64_t asked_at);
-/* Whether this reply to CLIENT LIST shows no other console that is changing the node with this announced address. */
+/* Whether this reply to CLIENT LIST shows no other console that is changing the node with this
+ * announced address. */
 bool changes_check_others(
     struct bytes client_list, const struct address *node, struct error *error);
 /* Whether this reply to CLIENT LIST shows no console that is promoting the node that has sent it. */

@@ -37,7 +37,8 @@ unsigned lost_keys_crc_slots(const struct model_node *node);
  * CRC. */
 bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node);
 /* The node whose slots are saved with this node's keys: its primary if that is lost and this is the
- * best replica, with all writes that were seen, or if this is the last copy; otherwise the node itself. */
+ * best replica, with all writes that were seen, or if this is the last copy; otherwise the node
+ * itself. */
 const struct model_node *lost_keys_find_slot_owner(const struct model *model, int index);
 /* The keys and offsets of a node that answers. If it stands in for its primary in that way, its
  * average_ttl and unsaved_changes are estimates for that primary. */

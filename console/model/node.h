@@ -379,8 +379,8 @@ bool model_node_is_localhost(const char *host);
 const char *model_node_host(const struct model_node *node);
 /* The announced address, corrected by new_ip; `address` if there is none. */
 struct address model_node_peer_address(const struct model_node *node);
-/* model_node_host() with the announced port. Unlike `address`, it doesn't depend on what the user has named
- * as the seed. */
+/* model_node_host() with the announced port. Unlike `address`, it doesn't depend on what the user
+ * has named as the seed. */
 struct address model_node_own_address(const struct model_node *node);
 /* The address for names and suggested commands. A seed may be a load balancer, which would lead to
  * another node next time. So this is the node's own address, unless the seed is its port on this

@@ -77,8 +77,8 @@ int64_t data_set_current_ms(void);
 int64_t data_set_contact_ms(void);
 void data_set_set_contact_ms(int64_t unix_ms);
 /* If a primary is flushed, but has had no replica since its start, its RDB files record the time of
- * the flush. A replica from before then can tell that its keys were deleted on purpose. Returns this
- * time, in Unix ms, for the file that was loaded last; 0: it has none. Any thread. */
+ * the flush. A replica from before then can tell that its keys were deleted on purpose. Returns
+ * this time, in Unix ms, for the file that was loaded last; 0: it has none. Any thread. */
 int64_t data_set_flushed_ms(void);
 /* This node is the primary, and serves clients. `serves` false: not any more. */
 void data_set_set_serving(bool serves);

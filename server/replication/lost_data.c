@@ -130,8 +130,8 @@ struct lost_data_answer {
 };
 
 /* For Redis and Valkey. They report a base size of 0 if they found no file, but also for an empty
- * base without an RDB preamble. Loaded commands count as changes. So a file that has grown counts as
- * new only if its function libraries explain all of them. */
+ * base without an RDB preamble. Loaded commands count as changes. So a file that has grown counts
+ * as new only if its function libraries explain all of them. */
 static bool lost_data_has_loaded_aof(struct bytes info)
 {
     int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
