@@ -149,17 +149,6 @@ bool recovery_may_have_more(const struct model *model, int replica)
            recovery_was_restarted(its, own) || own->keys - own->keys / 10 > its->keys;
 }
 
-/* Whether the primary's append-only file continues the replica's stream, by enough to have deleted
- * the keys that it lacks. Otherwise the base of that file may be wrong. */
-static bool recovery_has_loaded_deletions(
-    const struct model_figures *primary, const struct model_figures *replica)
-{
-    return replica->offset > 0 && replica->replid[0] != '\0' &&
-           strcmp(primary->loaded_replid, replica->replid) == 0 &&
-           primary->loaded_offset - replica->offset >=
-               MODEL_KEY_BYTES * (replica->keys - primary->keys);
-}
-
 /* Keys with an expiry may have expired on the primary, unless it has come back empty. Keys that it
  * has received since its restart don't replace the old ones, however many there are. */
 bool recovery_is_last_copy(const struct model *model, int replica)
@@ -171,8 +160,7 @@ bool recovery_is_last_copy(const struct model *model, int replica)
         return false; /* the shard may just have shrunk while the replica was away */
     bool has_all_writes = strcmp(primary->figures.replid2, own->replid) == 0 && own->offset > 0 &&
                           primary->figures.second_offset > own->offset;
-    return (own->keys - own->expires > 2 * primary->figures.keys && !has_all_writes &&
-               !recovery_has_loaded_deletions(&primary->figures, own)) ||
+    return (own->keys - own->expires > 2 * primary->figures.keys && !has_all_writes) ||
            recovery_has_gone_back(primary, node) || recovery_came_back_empty(primary, node);
 }
 

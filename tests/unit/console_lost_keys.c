@@ -663,20 +663,3 @@ Test(console_lost_keys, two_failovers_are_not_called_a_restart)
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect_not_null(strstr(loss.text, "has been a replica since"), "%s", loss.text);
 }
-
-Test(console_lost_keys, a_replica_that_has_missed_deletions_in_an_aof_is_no_last_copy)
-{
-    fake_cluster_set_saving(model, 7001, "", "yes");
-    fake_cluster_say(model, 7005,
-        "role:slave\r\nmaster_link_status:down\r\nmaster_replid:old\r\nmaster_repl_offset:"
-        "9000\r\nslave_repl_offset:9000\r\nmaster_link_down_since_seconds:20\r\ndb0:keys=300,"
-        "expires=0\r\n");
-    for (int offset = 9000; offset <= 18000; offset += 9000) {
-        fake_cluster_say(model, 7001,
-            scratch_printf("master_replid:new\r\nloaded_replid:old\r\nloaded_offset:%d\r\ndb0:keys="
-                           "60,expires=0\r\n",
-                offset));
-        cr_expect_eq(recovery_is_last_copy(model, fake_cluster_find(model, 7005)), offset == 9000);
-        cr_expect(recovery_risks_sync(model, fake_cluster_find(model, 7005)));
-    }
-}
