@@ -194,8 +194,9 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     int64_t end = lost_data_find_number(info, "\nloaded_offset:");
     enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
     bool was_empty = answer->keys == 0 && lost_data_find_number(info, "\nloaded_keys:") == 0;
-    /* Any deletion would have advanced the offset. */
-    if ((end == 0 || (lack != LACK_NO && end > 0)) && was_empty)
+    /* Any deletion would have advanced the offset. The keys of an older file may have expired. */
+    if ((end == 0 || (lack != LACK_NO && end > 0)) &&
+        (was_empty || (lack == LACK_YES && answer->keys == 0)))
         return LACK_YES;
     /* This node has every command of the file, so the base that precedes them must be wrong. */
     if (was_empty && end > 0 && end <= question->have->offset && question->have->id[0] &&

@@ -158,6 +158,12 @@ Test(lost_data, file_without_keys_at_the_same_position_has_lost_its_base)
     cr_expect_eq(judge(AOF "5018\r\nloaded_replid:" STREAM), LOST_DATA_LATE, "FLUSHALL");
 }
 
+Test(lost_data, older_append_only_file_whose_keys_have_expired_is_empty)
+{
+    question.current_ms = 0;
+    cr_expect_eq(judge(AOF "100\r\nloaded_keys:1"), LOST_DATA_SOME);
+}
+
 Test(lost_data, save_is_no_write)
 {
 #define SAVED "loaded_from:nothing\r\nuptime_in_seconds:99\r\nrdb_saves:1\r\nchanges_since_load:"
