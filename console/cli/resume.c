@@ -155,6 +155,13 @@ static const char *resume_find_gone(const struct model *model, json_t *about, co
 static int resume_fail_gone(
     struct cli *cli, const struct operation_entry *entry, const char *gone, bool back)
 {
+    if (json_object_get(entry->state, "moves_keys") == NULL &&
+        json_object_get(entry->state, "opens_slots") == NULL &&
+        json_object_get(entry->state, "took_effect") == NULL)
+        return cli_fail(cli, CLI_PROBLEM,
+            "this operation can't be %s, because node %.8s is no longer in the cluster. slotctl "
+            "resume %u --forget removes the operation from the list",
+            back ? "undone" : "finished", gone, entry->number);
     return cli_fail(cli, CLI_PROBLEM,
         "this operation can't be %s, because node %.8s is no longer in the cluster. That node may "
         "have the only copy of the keys that were moved to it, so copy its files before you start "
