@@ -81,7 +81,7 @@ static void poll_record(struct model_poll *poll, enum recording_kind kind, const
         recording_add(poll->probing.recording, kind, "", client_wall_clock(), bytes_of(text));
 }
 
-/* If no node answers, all may have new addresses, so the seed is tried again. */
+/* If no node answers, all may have new addresses, so connections to an alias stop bypassing it. */
 static void poll_note_aliases(const struct probing *probing)
 {
     struct aliases *aliases = client_aliases(probing->client);
