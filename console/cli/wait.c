@@ -37,8 +37,8 @@ struct waiting {
     struct node_id only;         /* the replica that counts; empty: all */
     bool patient;                /* without a limit */
     bool holds;                  /* the state is reached */
-    bool is_agreed;              /* at least WAIT_AGREED is reached, as far as it counts */
-    bool has_stranger;           /* that fails because a node doesn't know another */
+    bool is_agreed;              /* only the replicas may still be awaited */
+    bool has_unknown_node;       /* a node doesn't know another */
     int64_t started;             /* client_now() */
     uint64_t rounds;             /* of the model; data from before these may be out of date */
     struct wait_target *targets; /* owned */
@@ -115,7 +115,7 @@ static bool wait_is_agreed(struct waiting *waiting)
         for (int j = 0; j < (int)model->node_count; j++) {
             enum model_opinion opinion = model_opinion(model, i, j, &age);
             if (opinion != MODEL_THINKS_SELF && opinion != MODEL_THINKS_OK) {
-                waiting->has_stranger = opinion == MODEL_THINKS_NOTHING;
+                waiting->has_unknown_node = opinion == MODEL_THINKS_NOTHING;
                 return wait_misses(waiting, "%s reports %s as: %s", one,
                     model_node_name(model, j, other, sizeof other), model_opinion_text(opinion));
             }
@@ -195,7 +195,7 @@ static bool wait_is_idle(const struct waiting *waiting)
             !node->figures.loading && model_node_is_serving(model->nodes[primary]))
             return true;
     }
-    return waiting->has_stranger;
+    return waiting->has_unknown_node;
 }
 
 /* A sync that the primary refuses appears to be in progress for a moment on every retry. */
@@ -232,7 +232,7 @@ static bool wait_is_hopeless(struct waiting *waiting)
 
 static bool wait_holds(struct waiting *waiting)
 {
-    waiting->has_stranger = false;
+    waiting->has_unknown_node = false;
     waiting->is_agreed =
         node_id_is_set(&waiting->only) ||
         (wait_is_ok(waiting) && (waiting->state < WAIT_AGREED || wait_is_agreed(waiting)));

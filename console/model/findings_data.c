@@ -251,10 +251,8 @@ static void findings_find_last_copy(
             text_print(instead, sizeof instead,
                 " --accept-loss. This deletes keys that clients create after the backup, and "
                 "undoes changes to existing keys since the replica was last connected. If those "
-                "matter "
-                "more than the changes that the primary has lost, instead %s. Then restore them, "
-                "keep the "
-                "copy, and restart %s",
+                "matter more than the changes that the primary has lost, instead %s. Then restore "
+                "them, keep the copy, and restart %s",
                 recovery_backup_describe_memory(model, i).text, finding->name);
             text_print(save, sizeof save,
                 "%ssave the primary's keys, so that slotctl restore FILE --missing can add them "

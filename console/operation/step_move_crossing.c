@@ -407,7 +407,7 @@ static void step_crossing_on_clients(
         else if (end == CROSSING_TARGET && !crossing->begun && reply != NULL)
             step_crossing_ask_other_primaries(operation);
     }
-    /* `rolling` restarts a primary without slots with no failover. The plan is outdated then. */
+    /* A primary without slots doesn't fail over before `rolling` restarts it. */
     if (end == CROSSING_TARGET && !crossing->entered &&
         operation->plan.nodes[node].slots_before == 0)
         crossing->target_changes =
