@@ -539,7 +539,9 @@ Test(last_copy_replica, flush_just_after_a_complete_load_is_not_undone, LONG_TES
     node_pause(replica);
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, strcmp(node_text(primary, "FLUSHALL"), "OK") == 0);
+    /* A primary that may have been replaced closes the connection instead of replying. */
+    wait_until(20000, (node_try(primary, "FLUSHALL"),
+                          node_info_number(primary, "rdb_changes_since_last_save") > 0));
     node_resume(replica);
     wait_until(20000, count_copies(replica) == 1 || node_has_role(replica, "master"));
     cr_expect(node_has_role(replica, "slave"));
@@ -552,11 +554,13 @@ Test(last_copy_replica, library_that_is_loaded_before_a_primary_serves_is_no_wri
     node_pause(cluster->nodes[1]);
     node_kill(primary);
     node_restart(primary);
-    node_expect(primary, "l", "FUNCTION LOAD %s",
-        "#!lua name=l\nredis.register_function('f', function() end)");
+    static const char code[] = "#!lua name=l\nredis.register_function('f', function() end)";
+    wait_until(20000, (node_try(primary, "FUNCTION LOAD %s", code),
+                          node_info_is(primary, "number_of_libraries", "1")));
     if (node_info_number(primary, "loaded_ms_ago") > 1000)
         cr_skip_test("the machine is too busy to load a library before the primary serves");
-    wait_until(20000, strcmp(node_text(primary, "SET key 1"), "OK") == 0);
+    wait_until(20000, strcmp(node_text(primary, "EXISTS key"), "0") == 0);
+    node_try(primary, "SET key 1");
     wait_until(20000, node_info_is(primary, "changes_since_load", "1"));
 }
 
