@@ -673,7 +673,7 @@ static int rolling_check_hosts(
         for (int n = 0; n < (int)cli->model->node_count; n++) {
             const struct model_node *other = cli->model->nodes[n];
             if (!node_id_equal(&other->id, &node->id) &&
-                strcmp(model_node_host(other), own.ip) == 0)
+                strcmp(model_node_own_address(other).ip, own.ip) == 0)
                 return cli_fail(cli, CLI_USAGE,
                     "%s and %s have the same host, so this command could restart both at once. Use "
                     "{port} or {id} in it, so that it restarts only one node",
