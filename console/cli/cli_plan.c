@@ -351,7 +351,7 @@ static bool cli_plan_count(struct cli *cli, struct plan *plan)
     return false;
 }
 
-/* During the prompt, the keys may have grown, or a target may have received some. */
+/* During the prompt, the data may have grown, or a target may have received stray keys. */
 static bool cli_plan_confirm_plan(
     struct cli *cli, const struct baseline *baseline, struct plan *plan)
 {

@@ -194,9 +194,10 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     int64_t end = lost_data_find_number(info, "\nloaded_offset:");
     enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
     bool was_empty = answer->keys == 0 && lost_data_find_number(info, "\nloaded_keys:") == 0;
-    /* Any deletion would have advanced the offset. The keys of an older file may have expired. */
-    if ((end == 0 || (lack != LACK_NO && end > 0)) &&
-        (was_empty || (lack == LACK_YES && answer->keys == 0)))
+    if (lack == LACK_YES && answer->keys == 0) /* the keys of an older file may have expired */
+        return LACK_YES;
+    /* Any deletion would have advanced the offset. */
+    if (was_empty && (end == 0 || (lack != LACK_NO && end > 0)))
         return LACK_YES;
     /* This node has every command of the file, so the base that precedes them must be wrong. */
     if (was_empty && end > 0 && end <= question->have->offset && question->have->id[0] &&
@@ -254,6 +255,8 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
     return lost_data_find_start(info, answer) >= question->current_ms;
 }
 
+/* The time of the flush is from the primary's clock. A replica that has restarted has no earlier
+ * reading of that clock, so it compares how long ago the flush and its last contact were. */
 static bool lost_data_was_flushed(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_processes *processes)
 {
