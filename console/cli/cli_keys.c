@@ -113,7 +113,7 @@ void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace)
     STAILQ_INIT(&keys->redirected);
 }
 
-static void cli_keys_keep_failure(struct cli_keys *keys, const char *failure)
+void cli_keys_keep_failure(struct cli_keys *keys, const char *failure)
 {
     if (keys->failure[0] == '\0')
         snprintf(keys->failure, sizeof keys->failure, "%.399s", failure);
@@ -339,15 +339,19 @@ static void cli_keys_wait(struct cli_keys *keys, bool (*ready)(void *context))
     } while (!STAILQ_EMPTY(&keys->redirected) || !ready(keys));
 }
 
+struct address cli_keys_find_owner(const struct cli *cli, struct bytes name)
+{
+    int owner = cli->model->slots[slot_of_key(name)].owner;
+    return owner != MODEL_NOBODY ? cli->model->nodes[owner]->address : cli->options.seed;
+}
+
 static bool cli_keys_send(struct cli_keys *keys, struct cli_keys_request *request)
 {
     struct bytes argv[ARGUMENTS_MAX];
-    const struct model *model = keys->cli->model;
     size_t len = request->name.len + request->payload.len;
     if (keys->waiting >= WAITING_MAX || keys->waiting_bytes + len > WAITING_BYTES_MAX)
         cli_keys_wait(keys, len > WAITING_BYTES_MAX / 2 ? cli_keys_has_all : cli_keys_has_room);
-    int owner = model->slots[slot_of_key(buffer_bytes(&request->name))].owner;
-    request->owner = owner != MODEL_NOBODY ? model->nodes[owner]->address : keys->cli->options.seed;
+    request->owner = cli_keys_find_owner(keys->cli, buffer_bytes(&request->name));
     request->keys = keys;
     keys->waiting++;
     keys->waiting_bytes += len;

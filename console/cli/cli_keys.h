@@ -56,6 +56,10 @@ struct cli_key_times {
 };
 
 void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace);
+/* Sets keys->failure, unless there is an earlier one. */
+void cli_keys_keep_failure(struct cli_keys *keys, const char *failure);
+/* The owner of the key's slot; the seed if there is none. */
+struct address cli_keys_find_owner(const struct cli *cli, struct bytes name);
 
 /* Takes ownership of the payload and leaves an empty buffer. Blocks while too much data is in
  * flight. On failure, returns false and sets keys->failure. */

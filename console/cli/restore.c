@@ -79,10 +79,10 @@ static void restore_print_plan(const struct restore *restore)
     restore_print_count(restore, restore->strays, "strays",
         "were on nodes that didn't own their slots, and will be skipped");
     restore_print_count(restore, restore->there.existing.count, "existing",
-        stay ? "of them already exist in the cluster"
-        : restore->begun > 0
-            ? "of them already exist; those that weren't restored earlier will be overwritten"
-            : "of them already exist and will be overwritten");
+        stay                    ? "of them already exist in the cluster"
+        : restore->is_continued ? "of them already exist; only those that still have their old "
+                                  "values will be overwritten"
+                                : "of them already exist and will be overwritten");
     restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')
         cli_print(
@@ -137,16 +137,18 @@ static bool restore_fail_to_read(
     return false;
 }
 
-/* Restores the next key of the file, after `read` others. False: there is none. */
-static bool restore_write_next(struct restore *restore, const struct restore_file *file,
-    struct cli_rdb *input, int64_t read, struct cli_keys *keys)
+/* Restores the next key of the file, after `read` others. With a reader, it only takes the key's
+ * fingerprint. False: there is no next key. */
+static bool restore_visit_next(struct restore *restore, const struct restore_file *file,
+    struct cli_rdb *input, int64_t read, struct cli_keys *keys, struct fingerprint_reader *reader)
 {
     struct rdb_record record;
     struct buffer payload = { 0 };
     struct error error;
     int64_t *counter;
     uint64_t len;
-    restore_note_progress(restore, keys);
+    if (reader == NULL)
+        restore_note_progress(restore, keys);
     if (keys->failure[0] != '\0') /* the next key would be beyond the saved progress */
         return false;
     do {
@@ -156,7 +158,11 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
             return false;
     } while (record.kind != RDB_RECORD_KEY);
     restore->now = client_wall_clock(); /* with REPLACE, an expired copy would delete the key */
-    if (!restore_wants(restore, file, input, &record.key, &counter))
+    bool is_wanted = restore_wants(restore, file, input, &record.key, &counter);
+    if (is_wanted && reader != NULL && restore->position >= restore->written)
+        restore_fingerprints_add(
+            reader, restore->position, restore_database(restore, input), record.key.name);
+    if (!is_wanted || reader != NULL)
         return rdb_skip_value(&input->reader, &record.key, &error) || cli_rdb_fail(input, &error) ||
                restore_fail_to_read(file, read, &error, keys);
     bool ok = rdb_skip_to_payload(
@@ -203,7 +209,8 @@ static bool restore_open_next(
     return inputs->files[place] != NULL;
 }
 
-static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
+static void restore_visit_keys(
+    struct restore *restore, struct cli_keys *keys, struct fingerprint_reader *reader)
 {
     struct restore_inputs *inputs = memory_alloc_zeroed(1, sizeof *inputs);
     uint64_t done = 0, looked = 0;
@@ -217,8 +224,8 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
             struct cli_rdb *input = &inputs->open[i];
             uint64_t before = cli_rdb_position(input);
             more = true;
-            bool got =
-                restore_write_next(restore, inputs->files[i], input, inputs->read[i]++, keys);
+            bool got = restore_visit_next(
+                restore, inputs->files[i], input, inputs->read[i]++, keys, reader);
             restore->position += got;
             done += cli_rdb_position(input) - before;
             if (!got) {
@@ -228,7 +235,7 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
         }
         if (done - looked > LOOK_BYTES) {
             looked = done;
-            restore_show_progress(restore, "restored", (int64_t)done);
+            restore_show_progress(restore, reader != NULL ? "checked" : "restored", (int64_t)done);
             cli_keys_look(keys);
         }
     }
@@ -236,8 +243,26 @@ static void restore_write_keys(struct restore *restore, struct cli_keys *keys)
         if (inputs->files[i] != NULL)
             cli_rdb_close(&inputs->open[i]);
     free(inputs);
-    restore_note_end(restore, keys);
     cli_progress_end(restore->cli);
+    restore->progress = (struct cli_progress){ 0 };
+}
+
+/* Precedes the operation, so that an interruption leaves nothing to resume without them. Returns
+ * false and sets there.failure if it is interrupted or the cluster doesn't answer. */
+static bool restore_take_fingerprints(struct restore *restore)
+{
+    struct cli_keys *keys = &restore->there;
+    if (!restore->is_continued && (!restore->replace || keys->existing.count == 0))
+        return true;
+    struct fingerprint_reader *reader = restore_fingerprints_begin(keys, &restore->current);
+    fflush(stdout); /* the plan */
+    keys->interrupt = &restore->interrupt;
+    cli_interrupt_catch(keys->interrupt, restore->cli);
+    restore_visit_keys(restore, keys, reader);
+    restore_fingerprints_end(reader);
+    cli_keys_look(keys);
+    cli_interrupt_release(keys->interrupt);
+    return keys->failure[0] == '\0';
 }
 
 /* --- the result --- */
@@ -287,9 +312,10 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             restore->unsure.text);
     if (restore->doubtful > 0)
         return cli_fail(cli, CLI_PROBLEM,
-            "%s may still have their old values (see above): the restore was interrupted while "
-            "writing them, and clients may have changed them since\n"
-            "to overwrite all keys again, repeat the restore with --replace",
+            "%s skipped (see above), because clients may have changed them since the restore "
+            "began. They may still contain old data\n"
+            "to overwrite one of them, restore with --replace --match KEY. Without --match, all "
+            "keys are overwritten again",
             format_keys(&count, restore->doubtful));
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
@@ -327,8 +353,11 @@ static void restore_write_data(void *context, struct cli_keys *keys)
 {
     struct restore *restore = context;
     bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
-    if (cli_functions_load(restore->cli, &restore->functions, replaces, keys, &restore->refusal))
-        restore_write_keys(restore, keys);
+    if (keys->failure[0] != '\0' ||
+        !cli_functions_load(restore->cli, &restore->functions, replaces, keys, &restore->refusal))
+        return;
+    restore_visit_keys(restore, keys, NULL);
+    restore_note_end(restore, keys);
 }
 
 static int restore_write(void *context)
@@ -342,6 +371,7 @@ static int restore_write(void *context)
         cli_announce(restore->cli, "warning: %s", restore_starts_over);
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
+    restore_note_start(restore, &keys);
     cli_room_begin(keys.room);
     cli_keys_write_all(&keys, restore_write_data, restore);
     if (restore->begun > 0)
@@ -367,10 +397,12 @@ static int restore_do(struct restore *restore)
         code = restore_look_for_obstacles(restore);
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
-    return cli_plan_confirm_loss(
-               cli, restore->replace ? "Existing keys will be overwritten." : "", "Restore them?")
-               ? cli_plan_run_whole(cli, restore_about(restore), restore_write, restore)
-               : CLI_NOT_CONFIRMED;
+    if (!cli_plan_confirm_loss(
+            cli, restore->replace ? "Existing keys will be overwritten." : "", "Restore them?"))
+        return CLI_NOT_CONFIRMED;
+    if (!restore_take_fingerprints(restore))
+        return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
+    return cli_plan_run_whole(cli, restore_about(restore), restore_write, restore);
 }
 
 static int restore_check_options(struct cli *cli, const struct cli_arguments *arguments)
@@ -410,6 +442,8 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     json_decref(restore->primaries);
     json_decref(restore->note);
     buffer_free(&restore->damage);
+    buffer_free(&restore->original);
+    buffer_free(&restore->current);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);
     cli_room_free(&restore->room);
@@ -452,8 +486,7 @@ const struct cli_command restore_command = {
         "Functions are restored too, unless --match is given.\n"
         "If any keys of the backup already exist in the cluster, nothing is written unless "
         "--replace or --missing is given. To continue after an interruption, run the same command "
-        "again. Keys that were already restored keep what clients have written since; --replace "
-        "still applies to the others. Expired keys are "
+        "again; it doesn't overwrite keys that clients have changed in between. Expired keys are "
         "skipped. Values larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and "
         "are listed at the end.\n"
         "Keys are restored to their original databases. A cluster has only database 0, unless its "

@@ -7,6 +7,7 @@
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_keys.h"
 #include "console/cli/cli_progress.h"
+#include "console/cli/restore_fingerprints.h"
 #include "console/cli/restore_source.h"
 
 struct restore {
@@ -42,7 +43,9 @@ struct restore {
     /* The progress of an interrupted restore with --replace: it had written all keys up to
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
-    int64_t begun_at; /* milliseconds since 1970 */
+    bool is_continued; /* there is such a restore */
+    /* Fingerprints from the start of its first run, and from the start of this run. */
+    struct buffer original, current;
     int64_t doubtful; /* keys that were skipped, because clients may have changed them */
     int64_t
         left_out; /* keys that earlier runs have skipped for that reason, or that were refused */
@@ -87,8 +90,11 @@ void restore_note_progress(struct restore *restore, struct cli_keys *keys);
 int restore_check_note(struct restore *restore);
 /* Call it after the last key of a pass, even of an interrupted one. Waits for all replies. */
 void restore_note_end(struct restore *restore, struct cli_keys *keys);
+/* Saves the fingerprints of a first run, or loads them for a later one. Call it when the
+ * operation's file is locked. May set keys->failure. */
+void restore_note_start(struct restore *restore, struct cli_keys *keys);
 /* Whether the key should be overwritten if it exists: not if the interrupted restore has written
- * it, or may have, and clients have used it since. */
+ * it, or if it may have changed since that restore began. */
 bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
     const struct buffer *payload);
 

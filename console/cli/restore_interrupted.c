@@ -2,6 +2,7 @@
  * enough to write the others. With --replace, the operation's file records for how many keys that
  * holds: clients may have changed them since. Keys are counted in the order in which they are read,
  * which is always the same. In both cases, a checksum shows whether the files are still the same.
+ * The remaining keys are overwritten only if their fingerprints haven't changed.
  *
  * A key that is missing is always written: one that a client has deleted can't be told from one
  * that the cluster has lost. */
@@ -10,7 +11,6 @@
 #include "common/words.h"
 #include "console/cli/cli_route.h"
 #include "console/cli/restore.h"
-#include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
@@ -149,14 +149,12 @@ int restore_continue(struct restore *restore)
             restore->written = json_integer_value(json_object_get(note, "written"));
             restore->begun = json_integer_value(json_object_get(note, "begun"));
             restore->left_out = json_is_true(json_object_get(note, "left_out"));
-            restore->begun_at = json_integer_value(json_object_get(note, "time"));
+            restore->is_continued = true;
             cli_print(cli,
-                "continuing an interrupted restore: %s. Keys that were already restored aren't "
-                "overwritten again; to start over, run \"slotctl resume %u --forget\" first\n"
-                "warning: all other keys of the backup are overwritten, even if clients have "
-                "changed them since the interruption. To keep their current values, run \"slotctl "
-                "resume %u --forget\", and restore with --missing instead of --replace\n",
-                restore_missing_rule, entries.items[i].number, entries.items[i].number);
+                "continuing an interrupted restore: %s. Keys that were already restored, or have "
+                "changed since it began, aren't overwritten; to start over, run \"slotctl resume "
+                "%u --forget\" first\n",
+                restore_missing_rule, entries.items[i].number);
             json_decref(restore->primaries);
             restore->primaries = json_incref(json_object_get(entries.items[i].about, "primaries"));
             restore_find_unsure_primary(restore);
@@ -193,17 +191,32 @@ int restore_check_note(struct restore *restore)
 
 /* Keys beyond the saved progress would be overwritten a second time, so none are written. */
 static void restore_note(
-    struct restore *restore, struct cli_keys *keys, int64_t written, int64_t begun, int64_t time)
+    struct restore *restore, struct cli_keys *keys, int64_t written, int64_t begun)
 {
     bool left_out = restore->left_out || restore->doubtful > 0 || keys->refused.count > 0 ||
                     restore->too_large.count > 0 || restore->refusal.text[0] != '\0';
-    json_t *note = json_pack("{s:I,s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum,
-        "written", (json_int_t)written, "begun", (json_int_t)begun, "time", (json_int_t)time,
-        "left_out", left_out);
+    json_t *note = json_pack("{s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum, "written",
+        (json_int_t)written, "begun", (json_int_t)begun, "left_out", left_out);
     if (!operation_file_note(restore->cli->file, note) && restore->replace &&
         keys->failure[0] == '\0')
         text_print(keys->failure, sizeof keys->failure,
             "can't save the progress of the restore in slotctl's state directory: %s",
+            strerror(errno));
+}
+
+void restore_note_start(struct restore *restore, struct cli_keys *keys)
+{
+    struct operation_file *file = restore->cli->file;
+    if (file == NULL)
+        return;
+    if (restore->is_continued)
+        operation_file_read_attachment(file, &restore->original, restore->current.len);
+    restore_note(restore, keys, restore->written, restore->begun);
+    if (restore->replace && !restore->is_continued &&
+        !operation_file_attach(file, buffer_bytes(&restore->current)))
+        cli_announce(restore->cli,
+            "warning: can't save checksums of the existing keys in slotctl's state directory: %s. "
+            "If this restore is interrupted, continuing it won't overwrite any more keys",
             strerror(errno));
 }
 
@@ -212,10 +225,8 @@ void restore_note_progress(struct restore *restore, struct cli_keys *keys)
     int64_t at = restore->position;
     if (keys->only != NULL || (at % GROUP != 0 && at != restore->begun))
         return;
-    if (at == 0 && (restore->begun > 0 || !restore->replace)) /* the file may be a new one */
-        restore_note(restore, keys, restore->written, restore->begun, restore->begun_at);
-    else if (restore->replace && at >= restore->begun && cli_keys_finish(keys))
-        restore_note(restore, keys, at, at + GROUP, client_wall_clock());
+    if (restore->replace && at >= restore->begun && cli_keys_finish(keys))
+        restore_note(restore, keys, at, at + GROUP);
 }
 
 /* After Ctrl-C, no keys are in flight, so none will be in doubt. */
@@ -224,76 +235,53 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys)
     int64_t at = restore->position;
     cli_keys_finish(keys);
     if (restore->replace && keys->only == NULL && at >= restore->begun && at > 0 && !keys->has_gaps)
-        restore_note(restore, keys, at, at, client_wall_clock());
+        restore_note(restore, keys, at, at);
 }
 
-/* Asks the node that has the key. The caller frees the reply; NULL: there is none. */
-static redisReply *restore_ask(struct restore *restore, unsigned database, struct bytes name,
-    const struct bytes *argv, size_t argc)
+/* Whether the key has been restored already, or doesn't exist. */
+static bool restore_needs_no_replacement(
+    struct restore *restore, unsigned database, struct bytes name, const struct buffer *payload)
 {
     struct cli *cli = restore->cli;
+    bool may_be_restored =
+        restore->position < restore->begun &&
+        restore_fingerprints_get(&restore->current, restore->position) != FINGERPRINT_UNKNOWN;
+    struct bytes argv[] = { may_be_restored ? BYTES("DUMP") : BYTES("EXISTS"), name };
+    struct address owner = cli_keys_find_owner(cli, name);
+    struct buffer value = { 0 };
     struct error error;
-    int owner = cli->model->slots[slot_of_key(name)].owner;
-    struct address address =
-        owner != MODEL_NOBODY ? cli->model->nodes[owner]->address : cli->options.seed;
-    return cli_route_database(cli, database, argv, argc, cli_request_ms(cli), &address, &error);
-}
-
-/* Runs this subcommand of OBJECT. INT64_MAX: there is no such key; -1: it has failed. */
-static int64_t restore_ask_object(
-    struct restore *restore, unsigned database, struct bytes name, const char *subcommand)
-{
-    const struct bytes argv[] = { BYTES("OBJECT"), bytes_of(subcommand), name };
-    redisReply *reply = restore_ask(restore, database, name, argv, 3);
-    int64_t number = reply == NULL                        ? -1
-                     : reply->type == REDIS_REPLY_NIL     ? INT64_MAX
-                     : reply->type == REDIS_REPLY_INTEGER ? reply->integer
-                                                          : -1;
+    redisReply *reply =
+        cli_route_database(cli, database, argv, 2, cli_request_ms(cli), &owner, &error);
+    bool is_missing = reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer == 0;
+    if (reply != NULL && reply->type == REDIS_REPLY_STRING && reply->len > 0) {
+        buffer_append(&value, reply->str, reply->len);
+        rdb_lower_payload(&value);
+    }
+    bool is_restored = bytes_equal(buffer_bytes(&value), buffer_bytes(payload));
     freeReplyObject(reply);
-    return number;
-}
-
-/* Whether the idle time proves that the interrupted restore hasn't written the key. RESTORE sets
- * it to that of the backup, and Redis and Valkey don't reset it on access while they are saving.
- * They also share small integers between keys, and those have no idle time of their own. */
-static bool restore_is_unwritten(
-    struct restore *restore, unsigned database, const struct rdb_key *key)
-{
-    const struct model *model = restore->cli->model;
-    int owner = model->slots[slot_of_key(key->name)].owner;
-    bool is_slotd = owner != MODEL_NOBODY && model_node_is_slotd(model->nodes[owner]);
-    int64_t idle = restore_ask_object(restore, database, key->name, "IDLETIME");
-    int64_t since = (client_wall_clock() - restore->begun_at) / 1000 + 1;
-    if (idle == INT64_MAX)
-        return true;
-    bool may_be_restored = key->idle >= 0 && idle + 1 >= key->idle && idle - since - 1 <= key->idle;
-    return idle > since && !may_be_restored &&
-           (is_slotd || restore_ask_object(restore, database, key->name, "REFCOUNT") == 1);
+    buffer_free(&value);
+    return is_missing || is_restored;
 }
 
 bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
     const struct buffer *payload)
 {
-    struct bytes name = key->name, dump[] = { BYTES("DUMP"), name };
-    if (!restore->replace || restore->position < restore->written)
+    if (!restore->is_continued)
+        return restore->replace;
+    uint64_t current = restore_fingerprints_get(&restore->current, restore->position);
+    if (restore->position < restore->written || current == FINGERPRINT_NO_KEY)
         return false;
-    if (restore->position >= restore->begun || restore_is_unwritten(restore, database, key))
+    if (current != FINGERPRINT_UNKNOWN &&
+        current == restore_fingerprints_get(&restore->original, restore->position))
         return true;
-    struct buffer value = { 0 };
-    redisReply *reply = restore_ask(restore, database, name, dump, 2);
-    if (reply != NULL && reply->type == REDIS_REPLY_STRING)
-        buffer_append(&value, reply->str, reply->len);
-    freeReplyObject(reply);
-    if (value.len > 0)
-        rdb_lower_payload(&value);
-    if (!bytes_equal(buffer_bytes(&value), buffer_bytes(payload))) {
-        value.len = 0;
-        words_quote(&value, name);
-        buffer_append_text(&value, format_in_database(&(struct format){ "" }, database));
-        cli_announce(restore->cli, "skipped, although it may have its old value: %.*s",
-            (int)value.len, value.data);
-        restore->doubtful++;
-    }
-    buffer_free(&value);
+    if (restore_needs_no_replacement(restore, database, key->name, payload))
+        return false;
+    struct buffer name = { 0 };
+    words_quote(&name, key->name);
+    cli_progress_end(restore->cli);
+    cli_announce(restore->cli, "skipped, because clients may have changed it: %.*s%s",
+        (int)name.len, name.data, format_in_database(&(struct format){ "" }, database));
+    buffer_free(&name);
+    restore->doubtful++;
     return false;
 }

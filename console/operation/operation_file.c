@@ -86,6 +86,17 @@ static int operation_file_open(int folder, unsigned number, int flags)
     return openat(folder, name, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
 }
 
+struct operation_file_name {
+    char text[32];
+};
+
+static struct operation_file_name operation_file_name_attachment(unsigned number)
+{
+    struct operation_file_name name;
+    snprintf(name.text, sizeof name.text, "%u.attachment", number);
+    return name;
+}
+
 /* Renames a file that can't be read, unless another process has it locked. `told` describes this
  * file, or all of them if it already has a text. */
 static void operation_file_set_aside(int folder, unsigned number, struct error *told)
@@ -96,6 +107,8 @@ static void operation_file_set_aside(int folder, unsigned number, struct error *
     snprintf(aside, sizeof aside, "%u.damaged", number);
     bool is_renamed =
         (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0;
+    if (is_renamed)
+        unlinkat(folder, operation_file_name_attachment(number).text, 0);
     if (is_renamed && told->text[0] != '\0')
         error_set(told,
             "several operations can't be resumed, because their files are damaged; the files were "
@@ -113,6 +126,7 @@ static void operation_file_unlink(int folder, unsigned number)
 {
     char name[16];
     snprintf(name, sizeof name, "%u", number);
+    unlinkat(folder, operation_file_name_attachment(number).text, 0);
     unlinkat(folder, name, 0);
 }
 
@@ -287,15 +301,20 @@ static bool operation_file_is_repeated(const struct operation_entry *entry, cons
 }
 
 /* Returns the state of the last operation that the new one repeats, or NULL. The new one gets its
- * run IDs, so that a restart in between is still noticed. */
-static const json_t *operation_file_inherit(const struct operation_entries *entries, json_t *about)
+ * run IDs, so that a restart in between is still noticed, and its attachment. */
+static const json_t *operation_file_inherit(
+    int folder, unsigned number, const struct operation_entries *entries, json_t *about)
 {
+    struct operation_file_name attachment = operation_file_name_attachment(number);
+    unlinkat(folder, attachment.text, 0);
     for (size_t i = entries->count; i-- > 0;) {
         const struct operation_entry *entry = &entries->items[i];
         if (operation_file_is_repeated(entry, about)) {
             if (json_object_get(entry->state, "moves_keys") != NULL)
                 json_object_update(json_object_get(about, "without_aof"),
                     json_object_get(entry->about, "without_aof"));
+            renameat(folder, operation_file_name_attachment(entry->number).text, folder,
+                attachment.text);
             return entry->state;
         }
     }
@@ -377,8 +396,8 @@ enum operation_file_result operation_file_create(
         unsigned number = entries.highest + 1;
         if (!operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
-        else if (operation_file_write(
-                     folder, number, about, operation_file_inherit(&entries, about), file, error))
+        else if (operation_file_write(folder, number, about,
+                     operation_file_inherit(folder, number, &entries, about), file, error))
             result = OPERATION_FILE_OPEN;
         if (result == OPERATION_FILE_OPEN)
             operation_file_clean(folder, &entries, about);
@@ -477,6 +496,39 @@ bool operation_file_note(struct operation_file *file, json_t *note)
 const json_t *operation_file_get_note(const struct operation_file *file)
 {
     return json_object_get(file->state, "note");
+}
+
+static FILE *operation_file_open_attachment(const struct operation_file *file, bool writes)
+{
+    struct error error;
+    int folder = operation_file_lock_folder(false, &error);
+    if (folder < 0)
+        return NULL;
+    int fd = openat(folder, operation_file_name_attachment(file->number).text,
+        (writes ? O_WRONLY | O_CREAT | O_TRUNC : O_RDONLY) | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK,
+        0600);
+    close(folder);
+    return fd >= 0 ? fdopen(fd, writes ? "w" : "r") : NULL;
+}
+
+bool operation_file_attach(const struct operation_file *file, struct bytes data)
+{
+    FILE *stream = operation_file_open_attachment(file, true);
+    if (stream == NULL)
+        return false;
+    bool ok = data.len == 0 || fwrite(data.data, 1, data.len, stream) == data.len;
+    return fclose(stream) == 0 && ok;
+}
+
+void operation_file_read_attachment(
+    const struct operation_file *file, struct buffer *out, size_t max)
+{
+    FILE *stream = max > 0 ? operation_file_open_attachment(file, false) : NULL;
+    if (stream == NULL)
+        return;
+    buffer_reserve(out, max);
+    out->len += fread(out->data + out->len, 1, max, stream);
+    fclose(stream);
 }
 
 void operation_file_set_unconfirmed(

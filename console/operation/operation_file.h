@@ -50,6 +50,12 @@ void operation_file_progress(
 bool operation_file_note(struct operation_file *file, json_t *note);
 /* The last note, which may be that of an operation that this one repeats; NULL: there is none. */
 const json_t *operation_file_get_note(const struct operation_file *file);
+/* Saves data that is too large for a note, and is inherited like one. It isn't synced, so a crash
+ * of the machine may truncate it. False: the write has failed, and errno says why. */
+bool operation_file_attach(const struct operation_file *file, struct bytes data);
+/* Appends up to `max` bytes of that data, as far as it can be read. */
+void operation_file_read_attachment(
+    const struct operation_file *file, struct buffer *out, size_t max);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);

@@ -105,7 +105,7 @@ static void load_version(struct node *node, int version)
 }
 
 /* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way,
- * and clients keep using what it has written. Returns what `slotctl resume` prints as JSON. */
+ * and clients then change keys of both kinds. Returns what `slotctl resume` prints as JSON. */
 static json_t *resume_after_newer_writes(struct node *node, const char *command)
 {
     int port = node_port(node), status, newer = 0;
@@ -117,16 +117,10 @@ static json_t *resume_after_newer_writes(struct node *node, const char *command)
     kill(pid, SIGKILL);
     waitpid(pid, &status, 0);
     cr_assert(WIFSIGNALED(status), "it was still running");
-    for (int i = 0; i < MANY_KEYS; i += SAMPLE) {
-        if (strcmp(node_text(node, "GET key:%d", i), "saved") == 0) {
-            node_expect(node, "5", "SETRANGE key:%d 0 newer", i);
-            newer++;
-        }
-    }
+    wait_until(30000, node_info_number(node, "connected_clients") == 1);
+    for (int i = 0; i < MANY_KEYS; i += SAMPLE, newer++)
+        node_expect(node, "5", "SETRANGE key:%d 0 newer", i);
     load_version(node, 2);
-    cr_expect_eq(slotctl("-p %d --dry-run resume 1", port), 0, "%s", slotctl_output);
-    cr_expect_eq(slotctl_printed("even if clients have changed them"),
-        strncmp(command, "restore", 7) == 0, "%s", slotctl_output);
     json_t *resume = slotctl_json(-1, "-p %d resume 1 --yes", port);
     const json_t *result = json_array_get(json_object_get(resume, "results"), 0);
     cr_expect_eq(slotctl_json_number(resume, "exit_code"),
@@ -163,37 +157,13 @@ static void resumed_restore_leaves_newer_writes(void)
     cr_assert_eq(
         slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
     set_many(node, "old");
-    json_t *resume =
-        resume_after_newer_writes(node, scratch_printf("restore %s --replace", scratch_path("b")));
-    const json_t *restore = json_array_get(json_object_get(resume, "results"), 0);
-    cr_expect_leq(count_many(node, 1, "old"), slotctl_json_number(restore, "doubtful"));
-    json_decref(resume);
+    json_decref(
+        resume_after_newer_writes(node, scratch_printf("restore %s --replace", scratch_path("b"))));
+    cr_expect_eq(count_many(node, 1, "old"), 0);
+    cr_expect_eq(shell_run(5000, NULL, "rmdir $XDG_STATE_HOME/slotctl/operations"), 0);
 }
 
 TEST_BOTH(console_restore_interrupted, resumed_restore_leaves_newer_writes, VARIANT_TEST)
-
-/* The keys get the backup's idle time back, and keep it if they are changed during a BGSAVE. */
-Test(console_restore_interrupted, resumed_restore_does_not_trust_the_idle_time_from_the_backup,
-    LONG_TEST)
-{
-    setenv("SERVER", node_find_peer("valkey"), 1);
-    struct node *node = node_start_owner("%smaxmemory-policy allkeys-lru\n", at_once);
-    node_expect(node, "OK", "SET key:0 saved");
-    redisReply *saved = client_command(node_client(node), "DUMP key:0");
-    for (int i = 0; i < MANY_KEYS; i++)
-        client_queue(node_client(node), "RESTORE key:%d 0 %b REPLACE IDLETIME 5000", i, saved->str,
-            saved->len);
-    client_expect_success(node_client(node), MANY_KEYS);
-    freeReplyObject(saved);
-    load_version(node, 1);
-    cr_assert_eq(
-        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
-    set_many(node, "old");
-    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 100000");
-    wait_until(20000, strstr(node_text(node, "BGSAVE"), "started") != NULL);
-    json_decref(
-        resume_after_newer_writes(node, scratch_printf("restore %s --replace", scratch_path("b"))));
-}
 
 /* Returns when the command has written more than its first group of keys, and has been killed. */
 static void kill_after_some_keys(struct node *node, const char *command)
@@ -255,6 +225,21 @@ static void interrupt_restore(pid_t pid)
     kill(pid, SIGCONT);
     waitpid(pid, NULL, 0);
     slotctl_output = file_read(scratch_path("stopped"), NULL);
+}
+
+Test(console_restore_interrupted, a_repeated_restore_keeps_new_expiration_times, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    interrupt_restore(suspend_restore(node));
+    int key = 0;
+    while (strcmp(node_text(node, "GET key:%d", key), "old") != 0)
+        key++;
+    node_expect(node, "1", "EXPIRE key:%d 10000", key);
+    cr_expect_eq(
+        slotctl("-p %d --yes restore %s --replace", node_port(node), scratch_path("b")), 1);
+    cr_expect(slotctl_printed(scratch_printf("changed it: key:%d\n", key)), "%s", slotctl_output);
+    cr_expect_gt(node_integer(node, "TTL key:%d", key), 0);
+    cr_expect_eq(count_many(node, 1, "saved"), MANY_KEYS - 1);
 }
 
 Test(console_restore_interrupted, a_restore_without_a_state_directory_warns_of_a_repeat, LONG_TEST)

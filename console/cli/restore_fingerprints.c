@@ -1,0 +1,166 @@
+/* Fingerprints of the keys that a restore with --replace is about to overwrite. If it is
+ * interrupted, they show which of the remaining keys clients have changed. Idle times can't show
+ * that: reads reset them too, and Redis and Valkey don't update them while they are saving.
+ *
+ * Sizes are requested first, so that the replies to DUMP never take much of a node's memory. */
+#include "console/cli/restore_fingerprints.h"
+
+#include "common/crc64.h"
+#include "common/memory.h"
+#include "common/rdb.h"
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include <stdlib.h>
+
+enum {
+    BATCH_KEYS = 1000,
+    IN_FLIGHT_BYTES = 256 * 1024, /* of values, or a single larger one */
+    VALUE_MAX = 64 * 1024 * 1024, /* DUMP of a larger value would block its node for too long */
+    ANSWER_MS = 60000,            /* without --timeout */
+};
+
+struct fingerprint_key {
+    struct fingerprint_reader *reader;
+    int64_t position;
+    unsigned database;
+    struct buffer name;
+    int64_t size; /* bytes; 0: the value is not to be read */
+    int64_t expiry;
+    uint64_t fingerprint;
+};
+
+struct fingerprint_reader {
+    struct cli_keys *keys;
+    struct buffer *out;
+    struct fingerprint_key batch[BATCH_KEYS];
+    size_t count, waiting;
+};
+
+uint64_t restore_fingerprints_get(const struct buffer *fingerprints, int64_t position)
+{
+    uint64_t fingerprint = FINGERPRINT_NO_KEY;
+    if ((size_t)position < fingerprints->len / sizeof fingerprint)
+        memcpy(&fingerprint, fingerprints->data + (size_t)position * sizeof fingerprint,
+            sizeof fingerprint);
+    return fingerprint;
+}
+
+/* Returns the reply if it has this type, and otherwise NULL. */
+static const redisReply *restore_fingerprints_take(
+    struct fingerprint_key *key, const struct client_answer *answer, int type)
+{
+    key->reader->waiting--;
+    if (answer->result != CLIENT_ANSWERED) {
+        cli_keys_keep_failure(key->reader->keys, answer->error);
+        return NULL;
+    }
+    if (answer->reply->type == REDIS_REPLY_NIL)
+        key->fingerprint = FINGERPRINT_NO_KEY;
+    return answer->reply->type == type ? answer->reply : NULL;
+}
+
+static void restore_fingerprints_on_size(void *context, struct client_answer *answer)
+{
+    struct fingerprint_key *key = context;
+    const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_INTEGER);
+    if (reply != NULL && reply->integer <= VALUE_MAX)
+        key->size = reply->integer;
+}
+
+/* Servers before Redis 7.0 lack PEXPIRETIME, so only the value counts there. */
+static void restore_fingerprints_on_expiry(void *context, struct client_answer *answer)
+{
+    struct fingerprint_key *key = context;
+    const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_INTEGER);
+    key->expiry = reply != NULL ? reply->integer : -1;
+}
+
+/* A payload ends with its own CRC, which would cancel this one out. */
+static void restore_fingerprints_on_value(void *context, struct client_answer *answer)
+{
+    struct fingerprint_key *key = context;
+    const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_STRING);
+    if (reply != NULL && reply->len > RDB_PAYLOAD_TAIL)
+        key->fingerprint = crc64(crc64(UINT64_MAX, reply->str, reply->len - RDB_PAYLOAD_TAIL),
+            &key->expiry, sizeof key->expiry);
+}
+
+static void restore_fingerprints_send(struct fingerprint_key *key, const struct bytes *argv,
+    size_t argc, void (*on_answer)(void *context, struct client_answer *answer))
+{
+    struct cli *cli = key->reader->keys->cli;
+    struct address owner = cli_keys_find_owner(cli, buffer_bytes(&key->name));
+    key->reader->waiting++;
+    client_node_send(cli_connection_database(cli, &owner, key->database), argv, argc,
+        cli_request_ms(cli) > 0 ? cli_request_ms(cli) : ANSWER_MS, on_answer, key);
+}
+
+static bool restore_fingerprints_has_answers(void *context)
+{
+    return ((struct fingerprint_reader *)context)->waiting == 0;
+}
+
+static bool restore_fingerprints_wait(struct fingerprint_reader *reader)
+{
+    struct cli_keys *keys = reader->keys;
+    while (!client_run_until(keys->cli->client, restore_fingerprints_has_answers, reader, -1))
+        cli_keys_keep_failure(keys, "interrupted");
+    return keys->failure[0] == '\0';
+}
+
+static void restore_fingerprints_read_batch(struct fingerprint_reader *reader)
+{
+    int64_t bytes = 0;
+    bool ok = restore_fingerprints_wait(reader);
+    for (size_t i = 0; i < reader->count && ok; i++) {
+        struct fingerprint_key *key = &reader->batch[i];
+        struct bytes expiry[] = { BYTES("PEXPIRETIME"), buffer_bytes(&key->name) },
+                     dump[] = { BYTES("DUMP"), buffer_bytes(&key->name) };
+        if (key->size <= 0)
+            continue;
+        restore_fingerprints_send(key, expiry, 2, restore_fingerprints_on_expiry);
+        restore_fingerprints_send(key, dump, 2, restore_fingerprints_on_value);
+        bytes += key->size;
+        if (bytes > IN_FLIGHT_BYTES) {
+            ok = restore_fingerprints_wait(reader);
+            bytes = 0;
+        }
+    }
+    restore_fingerprints_wait(reader);
+    for (size_t i = 0; i < reader->count; i++) {
+        struct fingerprint_key *key = &reader->batch[i];
+        const uint64_t skipped = FINGERPRINT_NO_KEY;
+        while (reader->out->len < (size_t)key->position * sizeof skipped)
+            buffer_append(reader->out, &skipped, sizeof skipped);
+        buffer_append(reader->out, &key->fingerprint, sizeof key->fingerprint);
+        buffer_free(&key->name);
+    }
+    reader->count = 0;
+}
+
+struct fingerprint_reader *restore_fingerprints_begin(struct cli_keys *keys, struct buffer *out)
+{
+    struct fingerprint_reader *reader = memory_alloc_zeroed(1, sizeof *reader);
+    reader->keys = keys;
+    reader->out = out;
+    return reader;
+}
+
+void restore_fingerprints_add(
+    struct fingerprint_reader *reader, int64_t position, unsigned database, struct bytes name)
+{
+    struct fingerprint_key *key = &reader->batch[reader->count++];
+    struct bytes usage[] = { BYTES("MEMORY"), BYTES("USAGE"), name };
+    *key =
+        (struct fingerprint_key){ reader, position, database, .fingerprint = FINGERPRINT_UNKNOWN };
+    buffer_append(&key->name, name.data, name.len);
+    restore_fingerprints_send(key, usage, 3, restore_fingerprints_on_size);
+    if (reader->count == BATCH_KEYS)
+        restore_fingerprints_read_batch(reader);
+}
+
+void restore_fingerprints_end(struct fingerprint_reader *reader)
+{
+    restore_fingerprints_read_batch(reader);
+    free(reader);
+}

@@ -1,0 +1,27 @@
+/* Checksums of the values and expiration times that keys have in the cluster. They are kept in a
+ * buffer, 8 bytes for each position in the order in which a restore reads its keys. */
+#ifndef CONSOLE_CLI_RESTORE_FINGERPRINTS_H
+#define CONSOLE_CLI_RESTORE_FINGERPRINTS_H
+
+#include "console/cli/cli_keys.h"
+
+enum {
+    FINGERPRINT_NO_KEY,
+    FINGERPRINT_UNKNOWN, /* the value is very large, or its node has replied with an error */
+};
+
+struct fingerprint_reader;
+
+/* Fills `out`, which must be empty. If a node doesn't answer, or after Ctrl-C, the reader sets
+ * keys->failure. Both must outlive it. */
+struct fingerprint_reader *restore_fingerprints_begin(struct cli_keys *keys, struct buffer *out);
+/* Positions must ascend. May run the event loop. */
+void restore_fingerprints_add(
+    struct fingerprint_reader *reader, int64_t position, unsigned database, struct bytes name);
+/* Waits for all replies, and frees the reader. */
+void restore_fingerprints_end(struct fingerprint_reader *reader);
+
+/* FINGERPRINT_NO_KEY for a position that wasn't added. */
+uint64_t restore_fingerprints_get(const struct buffer *fingerprints, int64_t position);
+
+#endif
