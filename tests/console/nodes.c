@@ -627,6 +627,21 @@ Test(console_nodes, import_reads_value_and_expiry_together)
     }
 }
 
+/* The source acts like Redis 6, and reports the length of each value as its time to live. */
+Test(console_nodes, import_does_not_make_a_key_with_pttl_0_permanent, VARIANT_TEST)
+{
+    struct node *old = node_start_program("redis-server",
+        "rename-command PEXPIRETIME \"\"\nrename-command PTTL \"\"\nrename-command STRLEN PTTL\n");
+    struct node *node = node_start_owner("");
+    node_expect(old, "OK", "SET now %s EX 1000", "");
+    node_expect(old, "1000000", "SETRANGE later 999999 x");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 0, "%s",
+        slotctl_output);
+    wait_until(10000, node_integer(node, "EXISTS now") == 0);
+    int64_t ttl = node_integer(node, "PTTL later");
+    cr_expect(ttl > 0 && ttl <= 1000000);
+}
+
 /* The source is only reachable at a mapped address, too. */
 Test(console_nodes, import_warns_of_a_replica_without_its_primary)
 {
