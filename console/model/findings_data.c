@@ -197,6 +197,15 @@ static void findings_find_last_copy(
                 finding_node_name(model, loading).text);
             continue;
         }
+        if (recovery_has_replayed_more(primary, model->nodes[i])) {
+            finding_advise(finding,
+                "clients may have deleted these keys: the primary's append-only file is more "
+                "recent than the replica's data. Before you repair the connection, %s. Only if the "
+                "keys should still exist, add them: %s restore FILE --missing",
+                recovery_backup_describe_memory(model, i).text,
+                finding_command(model, primary).text);
+            continue;
+        }
         bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {

@@ -72,6 +72,15 @@ bool recovery_is_refilled(const struct model_node *primary, const struct model_n
     return primary->figures.keys > 0 && recovery_came_back_empty(primary, replica);
 }
 
+bool recovery_has_replayed_more(const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *its = &primary->figures, *own = &replica->figures;
+    bool has_same_history =
+        strcmp(its->loaded_replid, own->replid) == 0 ||
+        (strcmp(its->loaded_replid, own->loaded_replid) == 0 && own->offset == own->loaded_offset);
+    return its->loaded_replid[0] != '\0' && has_same_history && its->loaded_offset > own->offset;
+}
+
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have

@@ -621,6 +621,31 @@ Test(console_recovery, a_replica_that_may_not_take_over_does_not_protect_the_key
     cr_expect(slotctl_printed("synchronizes by itself"), "%s", slotctl_output);
 }
 
+Test(console_recovery, deletions_around_a_restart_are_not_undone, VARIANT_TEST)
+{
+    cluster =
+        cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\nappendfsync always\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(primary, "OK", "SET newer 1");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(primary, "OK", "FLUSHALL");
+    expect_found(port, "last-copy", "problem", "has 900 keys");
+    cr_expect(
+        slotctl_printed("is more recent") && !slotctl_printed("--takeover"), "%s", slotctl_output);
+    node_expect(replica, "OK", "CONFIG SET masterauth %s", "");
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
 Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
 {
     struct node *node = node_start_owner("save 3600 1\n");
