@@ -132,3 +132,11 @@ json_t *cli_node_to_json(const struct cli_node *node)
     address_format(address, &node->address);
     return json_pack("{s:s,s:s}", "id", node->id.text, "address", address);
 }
+
+bool cli_nodes_include(const struct cli_nodes *nodes, const struct node_id *id)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (node_id_equal(&nodes->items[i].id, id))
+            return true;
+    return false;
+}

@@ -29,6 +29,7 @@ int cli_nodes_choose(
     struct cli *cli, const char *option, const char *which, struct cli_nodes *nodes);
 /* Chooses all primaries except those that are lost and have no slots. */
 int cli_nodes_choose_primaries(struct cli *cli, struct cli_nodes *nodes);
+bool cli_nodes_include(const struct cli_nodes *nodes, const struct node_id *id);
 void cli_nodes_free(struct cli_nodes *nodes);
 
 /* Sends the command to all of them, and waits for the answers. Earlier ones are freed. */

@@ -4,28 +4,21 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "common/words.h"
-#include "console/cli/cli_count.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
+#include "console/cli/rolling_check.h"
 #include "console/cli/rolling_run.h"
 #include "console/cli/rolling_sync.h"
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
-#include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
-#include "console/model/clocks.h"
-#include "console/model/guard.h"
 #include "console/model/poll.h"
-#include "console/model/recovery_text.h"
-#include "console/model/replica_json.h"
-#include "console/model/spare.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
-#include "console/operation/step_move_others.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,196 +132,6 @@ static int rolling_hand_over(struct cli *cli, const struct cli_node *node)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
-static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id *id)
-{
-    for (size_t i = 0; i < nodes->count; i++)
-        if (node_id_equal(&nodes->items[i].id, id))
-            return true;
-    return false;
-}
-
-static bool rolling_is_slotd(const char *program)
-{
-    return program != NULL && strcmp(program, "slotd") == 0;
-}
-
-/* A replica that has skipped commands continues at its offset after a restart, and would then
- * appear to be complete. */
-static int rolling_check_gaps(struct cli *cli, int replica, bool restarts)
-{
-    const struct model *model = cli->model;
-    const struct model_node *node = model->nodes[replica];
-    if (model_node_has_skipped_writes(node) && restarts && rolling_sync_is_needed(model, &node->id))
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
-            "%s; otherwise use slotctl replace",
-            recovery_describe_skipped(model, replica).text, finding_node_name(model, replica).text);
-    if (model_node_has_skipped_writes(node))
-        return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, replica).text,
-            recovery_skipped_advice);
-    if (model_missing_keys(model, node) > 0 && !replica_json_explains_missing_keys(model, replica))
-        return cli_fail(cli, CLI_PROBLEM,
-            "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "
-            "shows how to repair that",
-            finding_node_name(model, replica).text);
-    return CLI_DONE;
-}
-
-/* A module need not be in use, as during an upgrade to a version that comes with one. */
-static int rolling_check_json(struct cli *cli, int replica, int primary, bool prints_notes)
-{
-    const struct model *model = cli->model;
-    const struct model_node *node = model->nodes[replica];
-    enum replica_json json = replica_json_of(model, node);
-    if (json == REPLICA_JSON_SAME)
-        return CLI_DONE;
-    struct finding_text risk = replica_json_describe(model, replica, primary);
-    if (json == REPLICA_JSON_LACKS &&
-        (model->nodes[primary]->figures.json_used || node->figures.has_rejected))
-        return cli_fail(cli, CLI_PROBLEM, "%s; %s", risk.text,
-            replica_json_advise(model, replica, primary).text);
-    if (prints_notes)
-        cli_print(cli, "note: %s\n", risk.text);
-    return CLI_DONE;
-}
-
-/* Checks the replicas that will be restarted, or whose primaries will. Only slotd asks for a full
- * sync when it replaces another server. synced: the nodes that will be forced to have one. */
-static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes,
-    const struct cli_nodes *synced, const char *program, bool prints_notes)
-{
-    const struct model *model = cli->model;
-    bool to_slotd = rolling_is_slotd(program);
-    int code = CLI_DONE;
-    for (int r = 0; r < (int)model->node_count && code == CLI_DONE; r++) {
-        const struct model_node *node = model->nodes[r];
-        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool restarts = rolling_includes(nodes, &node->id);
-        if (recovery_is_last_copy(model, r)) /* rolling would wait for the sync that deletes it */
-            return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check",
-                recovery_describe_last_copy(model, r).text);
-        if (primary == MODEL_NOBODY || (!restarts && !rolling_includes(nodes, &node->primary)))
-            continue;
-        if (program != NULL && !to_slotd && model->nodes[primary]->figures.json_used)
-            return cli_fail(cli, CLI_PROBLEM,
-                "%s has stored JSON documents. %s can't load them without a module, and with one "
-                "a replica could differ from its primary. Copy the data to a new cluster instead: "
-                "slotctl import --follow",
-                finding_node_name(model, primary).text, program);
-        if (to_slotd && restarts && !model_node_is_slotd(node))
-            continue;
-        struct error unknown;
-        if (!guard_check_comparable(model, r, &unknown))
-            return cli_fail(cli, CLI_PROBLEM, "%s", unknown.text);
-        if (model_has_surplus(model, node) && !replica_json_is_only_copy(model, r))
-            return cli_fail(cli, CLI_PROBLEM, "%s; slotctl check shows how to keep them",
-                recovery_describe_surplus(model, r).text);
-        if (replica_json_of(model, node) != REPLICA_JSON_LACKS &&
-            !rolling_includes(synced, &node->id))
-            code = rolling_check_gaps(cli, r, restarts);
-        if (code == CLI_DONE && !(to_slotd && restarts))
-            code = rolling_check_json(cli, r, primary, prints_notes);
-    }
-    return code;
-}
-
-/* A primary is a replica by the time it is restarted, so its shard lacks one in either case. */
-static void rolling_note_needed_replicas(struct cli *cli, const struct cli_nodes *nodes)
-{
-    for (int i = 0; i < (int)cli->model->node_count; i++) {
-        const struct model_node *node = cli->model->nodes[i];
-        struct finding_text need = spare_describe_need(cli->model, i);
-        if (need.text[0] != '\0' &&
-            (rolling_includes(nodes, &node->id) || rolling_includes(nodes, &node->primary)))
-            cli_print(
-                cli, "note: each restart takes a replica away from its shard; %s\n", need.text);
-    }
-}
-
-static bool rolling_check_moves(struct bytes clients, struct error *error)
-{
-    for (struct other other; step_others_next(&clients, &other);)
-        if (step_others_receives(&other))
-            return error_set(error,
-                "another slotctl is moving slots to this node: try again when that has ended");
-    return true;
-}
-
-/* The node has been announced before. A failover or move that has ended by now shows in the poll of
- * rolling_guard, and one that begins later sees the announcement. */
-static int rolling_check_others(struct cli *cli, const struct cli_node *node)
-{
-    const struct bytes list[] = { BYTES("CLIENT"), BYTES("LIST") };
-    struct cli_node asked = { .id = node->id, .address = node->address };
-    struct bytes clients;
-    struct error error;
-    bool is_in_use =
-        cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
-        !(changes_check_failover(clients, &error) && rolling_check_moves(clients, &error));
-    freeReplyObject(asked.reply);
-    return is_in_use ? cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
-                           error.text)
-                     : CLI_DONE;
-}
-
-/* A restart clears the error, so the node would be promoted although its disk is still full. It
- * might also be unable to receive its data again. Redis and Valkey can exit because of the restart
- * of any other node, see step_disk.c. */
-static int rolling_check_disks(struct cli *cli, const struct cli_nodes *nodes)
-{
-    for (int i = 0; i < (int)cli->model->node_count; i++) {
-        const struct model_node *node = cli->model->nodes[i];
-        if (model_node_has_disk_error(node) &&
-            (rolling_includes(nodes, &node->id) || !model_node_is_slotd(node)))
-            return cli_fail(cli, CLI_PROBLEM,
-                "%s can't save its data, so a rolling restart could lose its copy of the keys. Fix "
-                "that first; slotctl check shows how",
-                finding_node_name(cli->model, i).text);
-    }
-    return CLI_DONE;
-}
-
-/* Finds full disks that Redis and Valkey haven't reported yet. */
-static int rolling_test_disks(struct cli *cli)
-{
-    const struct bytes save[] = { BYTES("CLUSTER"), BYTES("SAVECONFIG") };
-    struct cli_nodes all;
-    int code = cli_nodes_choose(cli, "--at", NULL, &all);
-    if (code == CLI_DONE)
-        cli_nodes_ask(cli, &all, save, 2);
-    for (size_t i = 0; code == CLI_DONE && i < all.count; i++)
-        if (reply_is_failed_save(all.items[i].reply))
-            code = cli_fail(cli, CLI_PROBLEM,
-                "%s can't write its nodes.conf, so a rolling restart could lose its copy of the "
-                "keys. First free some space on its disk",
-                all.items[i].name);
-    cli_nodes_free(&all);
-    return code;
-}
-
-/* The command may restart the node without its data. Since the last wait for the replicas, the node
- * may have become a primary, or its primary may have failed or may have JSON by now. */
-static int rolling_guard(
-    struct cli *cli, const struct cli_node *node, const char *program, bool syncs)
-{
-    struct error error;
-    const struct model *model = cli_model(cli);
-    if (model == NULL)
-        return CLI_NO_CONNECTION;
-    struct guard_request request = { GUARD_DISCARD, model_find_id(model, &node->id) };
-    if (request.node == MODEL_NOBODY)
-        return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
-    struct cli_node next = *node;
-    struct cli_nodes one = { .items = &next, .count = 1 }, none = { 0 };
-    if (!guard_permits(model, &request, &error))
-        return cli_fail(
-            cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name, error.text);
-    int code = rolling_check_disks(cli, &one);
-    return code == CLI_DONE
-               ? rolling_check_replicas(cli, &one, syncs ? &one : &none, program, false)
-               : code;
-}
-
 /* A command that restarts the old program succeeds, too. */
 static int rolling_check_program(struct cli *cli, const struct cli_node *node, const char *program)
 {
@@ -379,8 +182,8 @@ struct rolling {
 static bool rolling_needs_sync(const struct rolling *rolling)
 {
     const struct node_id *id = &rolling->nodes->items[rolling->done].id;
-    return rolling_includes(rolling->named, id) ||
-           (!rolling_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
+    return cli_nodes_include(rolling->named, id) ||
+           (!rolling_to_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
                rolling_sync_is_needed(rolling->cli->model, id));
 }
 
@@ -409,14 +212,14 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE)
         code = rolling_check_others(cli, node);
     if (code == CLI_DONE)
-        code = rolling_guard(cli, node, program, rolling->syncs);
+        code = rolling_check_node(cli, node, program, rolling->syncs);
     struct rolling_sync before = { 0 };
     struct model_settings settings = { 0 };
     if (code == CLI_DONE) {
         settings = cli->model->nodes[model_find_id(cli->model, &node->id)]->settings;
         rolling->syncs = rolling_needs_sync(rolling); /* another replica may have taken over */
         before =
-            rolling_sync_begin(cli->model, &node->id, rolling_includes(rolling->named, &node->id));
+            rolling_sync_begin(cli->model, &node->id, cli_nodes_include(rolling->named, &node->id));
         cli_print(cli, "%zu of %zu  %s: %s\n", rolling->done + 1, rolling->nodes->count, node->name,
             rolling_program(words));
         fflush(stdout);
@@ -433,7 +236,7 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE && rolling->done + 1 < rolling->nodes->count)
         rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
-    if (!rolling_is_slotd(program) && before.version[0] != '\0')
+    if (!rolling_to_is_slotd(program) && before.version[0] != '\0')
         rolling->syncs |= rolling_sync_has_become_needed(cli->model, &node->id, &before);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
@@ -464,7 +267,7 @@ static void rolling_write_rest(const struct rolling *rolling, bool by_id, struct
         const struct cli_node *node = &rolling->nodes->items[i];
         const char *name = by_id ? node->id.text : node->name;
         buffer_printf(out, "%s%s", i > rolling->done ? "," : "--at ", name);
-        if (rolling_includes(rolling->named, &node->id) || (i == rolling->done && rolling->syncs))
+        if (cli_nodes_include(rolling->named, &node->id) || (i == rolling->done && rolling->syncs))
             buffer_printf(&synced, "%s%s", synced.len > 0 ? "," : " --full-sync ", name);
     }
     buffer_append(out, synced.data, synced.len);
@@ -540,7 +343,7 @@ static int rolling_do_all(struct cli *cli, const struct cli_nodes *nodes,
     struct rolling rolling = { .cli = cli, .arguments = arguments, .nodes = nodes, .named = named };
     bool yes = cli->options.yes;
     cli->options.yes = true; /* for the failovers */
-    int code = rolling_test_disks(cli);
+    int code = rolling_check_disk_space(cli);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
     while (code == CLI_DONE && rolling.done < nodes->count) {
@@ -558,97 +361,6 @@ static int rolling_do_all(struct cli *cli, const struct cli_nodes *nodes,
         rolling_name_rest(&rolling);
     cli_set(cli, "nodes_done", json_integer((json_int_t)rolling.done));
     return code;
-}
-
-/* Whether the cluster can do without a node that is down: `remove` accepts it, and other nodes have
- * all slots and their keys. */
-static bool rolling_may_remove(const struct model *model, int node)
-{
-    struct plan plan;
-    if (model->nodes[node]->health == MODEL_HIDDEN || model->served < SLOT_COUNT ||
-        model->open > 0 || !plan_remove(model, node, true, &plan, NULL))
-        return false;
-    plan_free(&plan);
-    return true;
-}
-
-/* With a node that is down, the cluster would never be in sync. A primary is named first: a replica
- * that is started before it is recovered may lose the last copy. */
-static int rolling_check_all_answer(struct cli *cli)
-{
-    const struct model *model = cli->model;
-    int lost = MODEL_NOBODY;
-    const struct address *other = &cli->options.seed;
-    char name[64];
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (!model_node_is_lost(model->nodes[i]))
-            other = &model->nodes[i]->address;
-        else if (lost == MODEL_NOBODY || model->nodes[i]->slot_count > 0)
-            lost = i;
-    if (lost == MODEL_NOBODY)
-        return CLI_DONE;
-    model_node_name(model, lost, name, sizeof name);
-    struct buffer removal = { 0 };
-    if (rolling_may_remove(model, lost))
-        buffer_printf(&removal,
-            ", or remove it from the cluster if it is gone for good: %s remove %s",
-            client_command(cli->client, other).text, model->nodes[lost]->id.text);
-    struct finding_text state = finding_node_state(model->nodes[lost]);
-    if (!model_node_responds(model->nodes[lost]))
-        text_print(
-            state.text, sizeof state.text, "doesn't answer: %.200s", model->nodes[lost]->trouble);
-    int code =
-        cli_fail(cli, CLI_PROBLEM, "%s %s\nrolling needs all nodes: %s%.*s", name, state.text,
-            model->nodes[lost]->slot_count > 0 ? "slotctl check explains how to recover it"
-                                               : recovery_advise_return(model, lost).text,
-            (int)removal.len, removal.data);
-    buffer_free(&removal);
-    return code;
-}
-
-/* Refuses at the start what would stop the command halfway. A replica has the hidden keys of its
- * primary, and deletes them in a restart, too. */
-static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
-{
-    const struct model *model = cli->model;
-    struct error error;
-    cli_count_keys_at_risk(cli);
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool shares_keys =
-            primary != MODEL_NOBODY &&
-            (model->nodes[primary]->hidden_keys > 0 || model->nodes[primary]->hidden_keys_unknown ||
-                model->nodes[primary]->hidden_keys_postponed);
-        bool is_idle = !node->replica && node->slot_count == 0;
-        struct guard_request request = { is_idle ? GUARD_DISCARD : GUARD_RETIRE,
-            shares_keys ? primary : i };
-        if (rolling_includes(nodes, &node->id) && !guard_permits(model, &request, &error))
-            return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-    }
-    return CLI_DONE;
-}
-
-/* All nodes answer, so a primary without a usable replica would stop the command in its turn. */
-static int rolling_check_successors(struct cli *cli, const struct cli_nodes *nodes)
-{
-    const struct model *model = cli->model;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        struct finding_text name = finding_node_name(model, i);
-        struct error error;
-        if (node->replica || node->slot_count == 0 || !rolling_includes(nodes, &node->id))
-            continue;
-        int successor = model_best_replica(model, node);
-        if (successor != MODEL_NOBODY && !clocks_check_successor(model, successor, i, &error))
-            return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-        if (successor == MODEL_NOBODY)
-            return cli_fail(cli, CLI_PROBLEM,
-                "primary %s has no replica that could take over during its restart. Add one with "
-                "slotctl add HOST:PORT --to %s, or name only the other nodes with --at",
-                name.text, name.text);
-    }
-    return CLI_DONE;
 }
 
 static bool rolling_has_placeholder(const struct cli_arguments *arguments, const char *placeholder)
@@ -692,7 +404,7 @@ static int rolling_prepare_replacement(
     bool checked;
     for (size_t i = 0; i < nodes->count; i++)
         if (!rolling_to_runs(cli->model, &nodes->items[i].id, program) ||
-            rolling_includes(named, &nodes->items[i].id))
+            cli_nodes_include(named, &nodes->items[i].id))
             nodes->items[left++] = nodes->items[i];
     nodes->count = left;
     if (left == 0) {
@@ -712,7 +424,7 @@ static int rolling_prepare_replacement(
     return code;
 }
 
-static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
+static int rolling_check_options(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *program = arguments->values[ROLLING_TO];
     if (program == NULL || strcmp(program, "slotd") == 0 || strcmp(program, "redis") == 0 ||
@@ -729,7 +441,7 @@ static int rolling_choose_synced(
     for (size_t i = 0; code == CLI_DONE && i < named->count; i++) {
         const struct cli_node *item = &named->items[i];
         const struct model_node *node = cli->model->nodes[model_find_id(cli->model, &item->id)];
-        if (!rolling_includes(nodes, &item->id))
+        if (!cli_nodes_include(nodes, &item->id))
             code = cli_fail(cli, CLI_USAGE, "--full-sync names %s, but --at doesn't", item->name);
         else if (!node->replica && node->slot_count == 0)
             code = cli_fail(cli, CLI_PROBLEM,
@@ -756,15 +468,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE)
         code = rolling_check_hosts(cli, &nodes, arguments);
     if (code == CLI_DONE)
-        code = rolling_check_keys(cli, &nodes);
-    if (code == CLI_DONE)
-        code = rolling_check_disks(cli, &nodes);
-    if (code == CLI_DONE)
-        code = rolling_check_replicas(cli, &nodes, &named, arguments->values[ROLLING_TO], true);
-    if (code == CLI_DONE)
-        code = rolling_check_successors(cli, &nodes);
+        code = rolling_check_plan(cli, &nodes, &named, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE && nodes.count > 0) {
-        rolling_note_needed_replicas(cli, &nodes);
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(cli->model, arguments, &nodes.items[i]);
@@ -824,6 +529,6 @@ const struct cli_command rolling_command = {
     .verbatim = true,
     .fields = rolling_fields,
     .plans = true,
-    .check = rolling_check,
+    .check = rolling_check_options,
     .run = rolling_run,
 };

@@ -225,3 +225,8 @@ int rolling_to_check_commands(struct cli *cli, const char *program, bool *checke
     cli_nodes_free(&nodes);
     return code;
 }
+
+bool rolling_to_is_slotd(const char *program)
+{
+    return program != NULL && strcmp(program, "slotd") == 0;
+}

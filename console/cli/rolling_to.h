@@ -16,5 +16,7 @@ int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char 
  * this program doesn't have. Only a node that runs the program can tell, so *checked is false as
  * long as there is none. Changes nothing. Returns an exit code. */
 int rolling_to_check_commands(struct cli *cli, const char *program, bool *checked);
+/* program: the value of --to, or NULL. */
+bool rolling_to_is_slotd(const char *program);
 
 #endif

@@ -1,0 +1,25 @@
+/* The checks that keep `rolling` from losing keys. Each returns an exit code, and fails the command
+ * with its reason. `program` is the value of --to, or NULL. */
+#ifndef CONSOLE_CLI_ROLLING_CHECK_H
+#define CONSOLE_CLI_ROLLING_CHECK_H
+
+#include "console/cli/cli_nodes.h"
+
+/* Fails if any node of the cluster is down. */
+int rolling_check_all_answer(struct cli *cli);
+/* Checks that these nodes can be restarted, and prints notes for the plan. synced: the nodes that
+ * will be forced to have a full sync. */
+int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
+    const struct cli_nodes *synced, const char *program);
+/* Finds full disks that Redis and Valkey haven't reported yet, by making all nodes save their
+ * nodes.conf. */
+int rolling_check_disk_space(struct cli *cli);
+
+/* Fails if another slotctl is using the node. Call it after changes_announce. */
+int rolling_check_others(struct cli *cli, const struct cli_node *node);
+/* Polls the cluster, and checks that the node can be restarted now. syncs: it will be forced to
+ * have a full sync. */
+int rolling_check_node(
+    struct cli *cli, const struct cli_node *node, const char *program, bool syncs);
+
+#endif
