@@ -54,7 +54,6 @@ static const struct {
     { "rdb_last_save_time", offsetof(struct model_figures, saved_at) },
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },
     { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },
-    { "loaded_keys", offsetof(struct model_figures, replayed_keys) },
     { "loaded_offset", offsetof(struct model_figures, loaded_offset) },
     { "last_copy_keys", offsetof(struct model_figures, copy_keys) },
     { "last_copy_offset", offsetof(struct model_figures, copy_offset) },

@@ -197,15 +197,6 @@ static void findings_find_last_copy(
                 finding_node_name(model, loading).text);
             continue;
         }
-        if (recovery_has_replayed_more(primary, model->nodes[i])) {
-            finding_advise(finding,
-                "clients may have deleted these keys: the primary's append-only file is more "
-                "recent than the replica's data. Before you repair the connection, %s. Only if the "
-                "keys should still exist, add them: %s restore FILE --missing",
-                recovery_backup_describe_memory(model, i).text,
-                finding_command(model, primary).text);
-            continue;
-        }
         bool is_refilled = recovery_is_refilled(primary, model->nodes[i]);
         int best = findings_find_best_copy(model, index, !is_refilled);
         if (best != i && (is_refilled || !model_node_is_lost(model->nodes[i]))) {
@@ -244,6 +235,19 @@ static void findings_find_last_copy(
         if (model_node_is_lost(model->nodes[i])) { /* it can't take over */
             finding_advise(finding, "before you repair its network connection, %s",
                 recovery_backup_describe_memory(model, i).text);
+            findings_add_deadline(finding, model->nodes[i]);
+            continue;
+        }
+        if (recovery_has_replayed_all(primary, model->nodes[i])) {
+            finding_advise(finding,
+                "clients may have deleted these keys, because the primary's append-only file "
+                "reaches the replica's offset. Before you repair the connection, %s%s. If the keys "
+                "should still exist, add them: %s restore FILE --missing. Existing keys keep the "
+                "primary's values, so keep the copy",
+                recovery_advise_on_siblings(model, index, i).text,
+                recovery_backup_describe_memory(model, i).text,
+                finding_command(model, primary).text);
+            findings_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }

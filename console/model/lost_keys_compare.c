@@ -240,9 +240,6 @@ static bool lost_keys_has_loaded(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
-    if (figures->loaded_replid[0] != '\0' && strcmp(figures->loaded_replid, seen->replid) == 0 &&
-        figures->second_offset <= 0 && figures->replayed_keys >= seen->keys)
-        return true;
     if (model_node_deletes_strays(node) || model_node_may_hide_keys(node))
         return figures->loaded_keys == seen->keys && figures->second_offset <= 0;
     return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);

@@ -146,7 +146,6 @@ struct model_figures {
     char replid2[41]; /* of its previous history, which it left at second_offset */
     char loaded_replid[41]; /* from the append-only file that slotd loaded; empty: none */
     int64_t loaded_offset;  /* where that file ended */
-    int64_t replayed_keys;  /* how many keys slotd had at that point */
     int64_t second_offset;  /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */

@@ -125,9 +125,9 @@ bool recovery_is_automatic(const struct model *model, int primary, const struct 
  * keys, or was restarted with older data or none: a synchronization would delete them, as would a
  * reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
-/* Whether the primary has loaded an append-only file that continues past the replica's offset. Only
- * slotd reports that. Missing keys were then deleted, unless the file's base was replaced. */
-bool recovery_has_replayed_more(const struct model_node *primary, const struct model_node *replica);
+/* Whether the primary has loaded an append-only file that reaches the replica's offset. Only slotd
+ * reports that. It suggests that missing keys were deleted, but the file may have been replaced. */
+bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica);
 /* Whether the replica isn't connected to its primary, which answers, and the replication IDs and
  * offsets don't show that the primary has all its writes. During a full sync, the primary must
  * also have restarted, or have a lower offset or a tenth fewer keys. Unlike a last copy, the

@@ -72,15 +72,6 @@ bool recovery_is_refilled(const struct model_node *primary, const struct model_n
     return primary->figures.keys > 0 && recovery_came_back_empty(primary, replica);
 }
 
-bool recovery_has_replayed_more(const struct model_node *primary, const struct model_node *replica)
-{
-    const struct model_figures *its = &primary->figures, *own = &replica->figures;
-    bool has_same_history =
-        strcmp(its->loaded_replid, own->replid) == 0 ||
-        (strcmp(its->loaded_replid, own->loaded_replid) == 0 && own->offset == own->loaded_offset);
-    return its->loaded_replid[0] != '\0' && has_same_history && its->loaded_offset > own->offset;
-}
-
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
@@ -98,6 +89,14 @@ static bool recovery_has_gone_back(
             primary->keys - primary->expires < replica->keys - replica->expires);
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
            (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
+}
+
+/* Offsets keep growing through restarts, whereas the replication ID changes with each. */
+bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica)
+{
+    return primary->figures.loaded_replid[0] != '\0' && replica->figures.offset > 0 &&
+           primary->figures.loaded_offset >= replica->figures.offset &&
+           !recovery_has_gone_back(primary, replica);
 }
 
 /* The primary of a disconnected replica whose keys a synchronization would replace with another

@@ -638,12 +638,8 @@ Test(console_recovery, deletions_around_a_restart_are_not_undone, VARIANT_TEST)
     wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     node_expect(primary, "OK", "FLUSHALL");
     expect_found(port, "last-copy", "problem", "has 900 keys");
-    cr_expect(
-        slotctl_printed("is more recent") && !slotctl_printed("--takeover"), "%s", slotctl_output);
-    node_expect(replica, "OK", "CONFIG SET masterauth %s", "");
-    wait_until(20000, node_in_sync(replica, primary));
-    slotctl("-p %d check", port);
-    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("reaches the replica's offset") && !slotctl_printed("--takeover"),
+        "%s", slotctl_output);
 }
 
 Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
