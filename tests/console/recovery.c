@@ -69,6 +69,8 @@ static void replace_replica_by_old_server(struct shard *shard)
     const char *id = node_id(shard->replica);
     if (server_is_slotd())
         node_expect(shard->primary, "OK", "CONFIG SET rdb-format valkey");
+    /* Without a delay, its attempts would keep a child process running, so that SAVE fails. */
+    node_expect(shard->primary, "OK", "CONFIG SET repl-diskless-sync-delay 1");
     struct node *old_server = cluster_add_node(cluster, "redis-server");
     cluster_meet_node(cluster, old_server);
     node_kill(shard->replica);
