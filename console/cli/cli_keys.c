@@ -26,7 +26,7 @@ enum {
     ANSWER_MS = 60000,                    /* timeout for an answer, plus one second per: */
     BYTES_PER_SECOND = 10 * 1024 * 1024,
     SHOWN_NAME_MAX = 60,
-    LISTED_MAX = 100000, /* refused keys */
+    LISTED_MAX = 100000, /* refused keys, and skipped ones */
     ARGUMENTS_MAX = 8,
     FAILOVERS_MAX = 5,
     BULK_LIMIT = 512 * 1024 * 1024,   /* the default of proto-max-bulk-len */
@@ -40,6 +40,7 @@ struct cli_keys_request {
     struct address owner;
     unsigned database;
     bool replace;
+    const char *skip_reason;
     struct buffer name,
         payload; /* no payload: deletes the key with `replace`, or else looks for it */
     struct cli_key_times times;
@@ -193,6 +194,23 @@ int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys)
         keys->refused.names, keys->refusal);
 }
 
+static void cli_keys_report_skipped(const struct cli_keys_request *request)
+{
+    struct cli_keys *keys = request->keys;
+    struct buffer name = { 0 };
+    struct format text;
+    if (++keys->skipped > LISTED_MAX)
+        return;
+    words_quote(&name, buffer_bytes(&request->name));
+    cli_progress_end(keys->cli);
+    cli_announce(keys->cli, "skipped: %.*s%s: %s", (int)name.len, name.data,
+        format_in_database(&text, request->database), request->skip_reason);
+    if (keys->skipped == LISTED_MAX)
+        cli_announce(keys->cli, "only the first %s skipped keys are listed",
+            format_count(&text, LISTED_MAX));
+    buffer_free(&name);
+}
+
 /* Other errors are about the node, or about the command. */
 static bool cli_keys_is_about_key(const struct cli_keys_request *request, const redisReply *reply)
 {
@@ -219,6 +237,8 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
     } else if (reply_is_ok(reply)) {
         keys->written++;
         keys->bytes += (int64_t)request->payload.len;
+    } else if (reply_error_is(reply, "BUSYKEY") && request->skip_reason != NULL) {
+        cli_keys_report_skipped(request);
     } else if (reply_error_is(reply, "BUSYKEY")) {
         cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
     } else if (cli_keys_is_about_key(request, reply)) {
@@ -398,6 +418,7 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     }
     struct cli_keys_request *request = cli_keys_new_request(database, name);
     request->replace = keys->replace;
+    request->skip_reason = keys->skip_reason;
     request->payload = *payload;
     request->times = *times;
     *payload = (struct buffer){ 0 };

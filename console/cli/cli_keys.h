@@ -30,7 +30,11 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 
 struct cli_keys {
     struct cli *cli;
-    bool replace;                 /* overwrite existing keys; may change */
+    bool replace; /* overwrite existing keys; may change */
+    /* If a key exists, it is listed with this reason, and counted as `skipped` instead of `existing`.
+     * A string literal, or NULL; may change. */
+    const char *skip_reason;
+    int64_t skipped;
     struct slot_set rerouted;     /* slots for which a write got a redirect */
     bool is_sole_writer;          /* no clients write, so `replace` also applies to a repeat */
     bool may_have_old_values;     /* a repeat has skipped existing keys; see cli_keys_write_all */

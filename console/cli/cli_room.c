@@ -33,7 +33,7 @@ struct cli_room_node {
 };
 
 /* Without INFO, only the node's directives can show that it has no limit. */
-static bool cli_room_is_limited(const struct model_node *node)
+bool cli_room_is_limited(const struct model_node *node)
 {
     return (node->figures_at != 0 ? node->figures.memory_max > 0
                                   : setting_number(&node->settings, SETTING_MAXMEMORY, 1) > 0) &&

@@ -60,5 +60,7 @@ bool cli_room_ask(struct cli_room *room, const struct node_id *id, const char *k
  * `why`. */
 bool cli_room_report(struct cli_room *room, struct error *why);
 void cli_room_free(struct cli_room *room);
+/* Whether the node may have a maxmemory, and a policy that evicts keys. */
+bool cli_room_is_limited(const struct model_node *node);
 
 #endif

@@ -79,10 +79,10 @@ static void restore_print_plan(const struct restore *restore)
     restore_print_count(restore, restore->strays, "strays",
         "were on nodes that didn't own their slots, and will be skipped");
     restore_print_count(restore, restore->there.existing.count, "existing",
-        stay                    ? "of them already exist in the cluster"
-        : restore->is_continued ? "of them already exist; only those that still have their old "
-                                  "values will be overwritten"
-                                : "of them already exist and will be overwritten");
+        stay ? "of them already exist in the cluster"
+        : restore->is_continued
+            ? "of them already exist; only those known to be unchanged will be overwritten"
+            : "of them already exist and will be overwritten");
     restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')
         cli_print(
@@ -169,8 +169,7 @@ static bool restore_visit_next(struct restore *restore, const struct restore_fil
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
     if (ok && len <= restore->largest) {
-        keys->replace =
-            keys->only == NULL && restore_may_replace(restore, database, &record.key, &payload);
+        restore_decide_on_key(restore, database, record.key.name, &payload, keys);
         cli_keys_write(keys, database, record.key.name, &payload,
             &(struct cli_key_times){
                 .expiry = record.key.expiry == RDB_NO_EXPIRY ? 0 : record.key.expiry,
@@ -292,7 +291,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             format_count(&count, keys->existing.count),
             restore->replace ? "" : ": --replace overwrites them");
     cli_print(cli, "\n");
-    cli_set(cli, "doubtful", json_integer(restore->doubtful));
+    cli_set(cli, "doubtful", json_integer(keys->skipped));
     bool kept = cli_room_report(&restore->room, &evictions);
     if (restore->left_out)
         cli_announce(cli, "warning: some keys or functions were not restored. They were refused or "
@@ -310,13 +309,13 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             "%s\nto overwrite all keys again, including those that clients have changed since, "
             "repeat the restore with --replace",
             restore->unsure.text);
-    if (restore->doubtful > 0)
+    if (keys->skipped > 0)
         return cli_fail(cli, CLI_PROBLEM,
             "%s skipped (see above), because clients may have changed them since the restore "
             "began. They may still contain old data\n"
-            "to overwrite one of them, restore with --replace --match KEY. Without --match, all "
-            "keys are overwritten again",
-            format_keys(&count, restore->doubtful));
+            "to overwrite all keys again, including those that clients have changed, repeat the "
+            "restore with --replace",
+            format_keys(&count, keys->skipped));
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
     if (restore->too_large.count > 0)
@@ -327,7 +326,9 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
             format_bytes(&bytes, (int64_t)restore->largest),
-            restore->replace ? "--replace --match KEY for each of them" : "--missing");
+            restore->replace ? "--replace --match PATTERN. Escape *, ?, [ and \\ in a name; a "
+                               "pattern applies to all databases"
+                             : "--missing");
     if (restore->left_out)
         return cli_fail(cli, CLI_PROBLEM,
             "the keys or functions that were refused or skipped earlier may still have their old "

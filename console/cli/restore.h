@@ -46,9 +46,7 @@ struct restore {
     bool is_continued; /* there is such a restore */
     /* Fingerprints from the start of its first run, and from the start of this run. */
     struct buffer original, current;
-    int64_t doubtful; /* keys that were skipped, because clients may have changed them */
-    int64_t
-        left_out; /* keys that earlier runs have skipped for that reason, or that were refused */
+    bool left_out; /* earlier runs have skipped keys that may have changed, or some were refused */
     json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
     json_t *note;        /* owned; the saved progress on which the plan is based; NULL: none */
     struct error unsure; /* why restored keys may have been lost since; or empty */
@@ -93,10 +91,11 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys);
 /* Saves the fingerprints of a first run, or loads them for a later one. Call it when the
  * operation's file is locked. May set keys->failure. */
 void restore_note_start(struct restore *restore, struct cli_keys *keys);
-/* Whether the key should be overwritten if it exists: not if the interrupted restore has written
- * it, or if it may have changed since that restore began. */
-bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
-    const struct buffer *payload);
+/* Sets keys->replace and keys->skip_reason for the key at the current position. It isn't
+ * overwritten if the interrupted restore has written it, or if it may have changed since that
+ * restore began. */
+void restore_decide_on_key(struct restore *restore, unsigned database, struct bytes name,
+    const struct buffer *payload, struct cli_keys *keys);
 
 /* In a terminal, shows one line that is updated in place. */
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes);

@@ -2,7 +2,8 @@
  * interrupted, they show which of the remaining keys clients have changed. Idle times can't show
  * that: reads reset them too, and Redis and Valkey don't update them while they are saving.
  *
- * Sizes are requested first, so that the replies to DUMP never take much of a node's memory. */
+ * Sizes are requested first, so that the replies to DUMP take little of a node's memory. They are
+ * only estimates, so no value is read from a node that may evict keys. */
 #include "console/cli/restore_fingerprints.h"
 
 #include "common/crc64.h"
@@ -15,7 +16,7 @@
 enum {
     BATCH_KEYS = 1000,
     IN_FLIGHT_BYTES = 256 * 1024, /* of values, or a single larger one */
-    VALUE_MAX = 64 * 1024 * 1024, /* DUMP of a larger value would block its node for too long */
+    VALUE_MAX = 16 * 1024 * 1024, /* DUMP of a larger value would block its node for too long */
     ANSWER_MS = 60000,            /* without --timeout */
 };
 
@@ -24,8 +25,8 @@ struct fingerprint_key {
     int64_t position;
     unsigned database;
     struct buffer name;
-    int64_t size; /* bytes; 0: the value is not to be read */
-    int64_t expiry;
+    int64_t size;   /* bytes; 0: the value is not to be read */
+    int64_t expiry; /* the reply to PEXPIRETIME; 0: there is none */
     uint64_t fingerprint;
 };
 
@@ -45,13 +46,15 @@ uint64_t restore_fingerprints_get(const struct buffer *fingerprints, int64_t pos
     return fingerprint;
 }
 
-/* Returns the reply if it has this type, and otherwise NULL. */
+/* Returns the reply if it has this type, and otherwise NULL. A value that exceeds the node's limit
+ * for output buffers closes the connection, which must not prevent the restore. */
 static const redisReply *restore_fingerprints_take(
     struct fingerprint_key *key, const struct client_answer *answer, int type)
 {
     key->reader->waiting--;
     if (answer->result != CLIENT_ANSWERED) {
-        cli_keys_keep_failure(key->reader->keys, answer->error);
+        if (answer->result != CLIENT_LOST || key->size == 0)
+            cli_keys_keep_failure(key->reader->keys, answer->error);
         return NULL;
     }
     if (answer->reply->type == REDIS_REPLY_NIL)
@@ -63,16 +66,18 @@ static void restore_fingerprints_on_size(void *context, struct client_answer *an
 {
     struct fingerprint_key *key = context;
     const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_INTEGER);
-    if (reply != NULL && reply->integer <= VALUE_MAX)
+    const struct model *model = key->reader->keys->cli->model;
+    int owner = model->slots[slot_of_key(buffer_bytes(&key->name))].owner;
+    if (reply != NULL && reply->integer <= VALUE_MAX && owner != MODEL_NOBODY &&
+        !cli_room_is_limited(model->nodes[owner]))
         key->size = reply->integer;
 }
 
-/* Servers before Redis 7.0 lack PEXPIRETIME, so only the value counts there. */
 static void restore_fingerprints_on_expiry(void *context, struct client_answer *answer)
 {
     struct fingerprint_key *key = context;
     const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_INTEGER);
-    key->expiry = reply != NULL ? reply->integer : -1;
+    key->expiry = reply != NULL ? reply->integer : 0;
 }
 
 /* A payload ends with its own CRC, which would cancel this one out. */
@@ -80,7 +85,7 @@ static void restore_fingerprints_on_value(void *context, struct client_answer *a
 {
     struct fingerprint_key *key = context;
     const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_STRING);
-    if (reply != NULL && reply->len > RDB_PAYLOAD_TAIL)
+    if (reply != NULL && reply->len > RDB_PAYLOAD_TAIL && key->expiry != 0)
         key->fingerprint = crc64(crc64(UINT64_MAX, reply->str, reply->len - RDB_PAYLOAD_TAIL),
             &key->expiry, sizeof key->expiry);
 }

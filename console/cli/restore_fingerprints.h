@@ -7,7 +7,7 @@
 
 enum {
     FINGERPRINT_NO_KEY,
-    FINGERPRINT_UNKNOWN, /* the value is very large, or its node has replied with an error */
+    FINGERPRINT_UNKNOWN, /* the key can't be read, or reading it could harm its node */
 };
 
 struct fingerprint_reader;

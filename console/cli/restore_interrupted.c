@@ -151,9 +151,9 @@ int restore_continue(struct restore *restore)
             restore->left_out = json_is_true(json_object_get(note, "left_out"));
             restore->is_continued = true;
             cli_print(cli,
-                "continuing an interrupted restore: %s. Keys that were already restored, or have "
-                "changed since it began, aren't overwritten; to start over, run \"slotctl resume "
-                "%u --forget\" first\n",
+                "continuing an interrupted restore: %s. Keys that were already restored, or may "
+                "have changed since it began, aren't overwritten; to start over, run \"slotctl "
+                "resume %u --forget\" first\n",
                 restore_missing_rule, entries.items[i].number);
             json_decref(restore->primaries);
             restore->primaries = json_incref(json_object_get(entries.items[i].about, "primaries"));
@@ -193,7 +193,7 @@ int restore_check_note(struct restore *restore)
 static void restore_note(
     struct restore *restore, struct cli_keys *keys, int64_t written, int64_t begun)
 {
-    bool left_out = restore->left_out || restore->doubtful > 0 || keys->refused.count > 0 ||
+    bool left_out = restore->left_out || keys->skipped > 0 || keys->refused.count > 0 ||
                     restore->too_large.count > 0 || restore->refusal.text[0] != '\0';
     json_t *note = json_pack("{s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum, "written",
         (json_int_t)written, "begun", (json_int_t)begun, "left_out", left_out);
@@ -238,50 +238,42 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys)
         restore_note(restore, keys, at, at);
 }
 
-/* Whether the key has been restored already, or doesn't exist. */
-static bool restore_needs_no_replacement(
-    struct restore *restore, unsigned database, struct bytes name, const struct buffer *payload)
+static bool restore_has_value(
+    struct cli *cli, unsigned database, struct bytes name, const struct buffer *payload)
 {
-    struct cli *cli = restore->cli;
-    bool may_be_restored =
-        restore->position < restore->begun &&
-        restore_fingerprints_get(&restore->current, restore->position) != FINGERPRINT_UNKNOWN;
-    struct bytes argv[] = { may_be_restored ? BYTES("DUMP") : BYTES("EXISTS"), name };
+    struct bytes argv[] = { BYTES("DUMP"), name };
     struct address owner = cli_keys_find_owner(cli, name);
     struct buffer value = { 0 };
     struct error error;
     redisReply *reply =
         cli_route_database(cli, database, argv, 2, cli_request_ms(cli), &owner, &error);
-    bool is_missing = reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer == 0;
     if (reply != NULL && reply->type == REDIS_REPLY_STRING && reply->len > 0) {
         buffer_append(&value, reply->str, reply->len);
         rdb_lower_payload(&value);
     }
-    bool is_restored = bytes_equal(buffer_bytes(&value), buffer_bytes(payload));
+    bool is_equal = bytes_equal(buffer_bytes(&value), buffer_bytes(payload));
     freeReplyObject(reply);
     buffer_free(&value);
-    return is_missing || is_restored;
+    return is_equal;
 }
 
-bool restore_may_replace(struct restore *restore, unsigned database, const struct rdb_key *key,
-    const struct buffer *payload)
+void restore_decide_on_key(struct restore *restore, unsigned database, struct bytes name,
+    const struct buffer *payload, struct cli_keys *keys)
 {
-    if (!restore->is_continued)
-        return restore->replace;
-    uint64_t current = restore_fingerprints_get(&restore->current, restore->position);
-    if (restore->position < restore->written || current == FINGERPRINT_NO_KEY)
-        return false;
-    if (current != FINGERPRINT_UNKNOWN &&
-        current == restore_fingerprints_get(&restore->original, restore->position))
-        return true;
-    if (restore_needs_no_replacement(restore, database, key->name, payload))
-        return false;
-    struct buffer name = { 0 };
-    words_quote(&name, key->name);
-    cli_progress_end(restore->cli);
-    cli_announce(restore->cli, "skipped, because clients may have changed it: %.*s%s",
-        (int)name.len, name.data, format_in_database(&(struct format){ "" }, database));
-    buffer_free(&name);
-    restore->doubtful++;
-    return false;
+    uint64_t original = restore_fingerprints_get(&restore->original, restore->position),
+             current = restore_fingerprints_get(&restore->current, restore->position);
+    keys->replace = restore->replace && !restore->is_continued && keys->only == NULL;
+    keys->skip_reason = NULL;
+    if (!restore->is_continued || keys->only != NULL || restore->position < restore->written)
+        return;
+    bool was_read = current != FINGERPRINT_UNKNOWN && current != FINGERPRINT_NO_KEY;
+    if (was_read && current == original)
+        keys->replace = true;
+    else if (was_read && restore->position < restore->begun &&
+             restore_has_value(restore->cli, database, name, payload))
+        return;
+    else if (current == FINGERPRINT_UNKNOWN || original == FINGERPRINT_UNKNOWN)
+        keys->skip_reason = "slotctl can't tell whether it has changed";
+    else
+        keys->skip_reason = "it appears to have changed";
 }

@@ -237,9 +237,39 @@ Test(console_restore_interrupted, a_repeated_restore_keeps_new_expiration_times,
     node_expect(node, "1", "EXPIRE key:%d 10000", key);
     cr_expect_eq(
         slotctl("-p %d --yes restore %s --replace", node_port(node), scratch_path("b")), 1);
-    cr_expect(slotctl_printed(scratch_printf("changed it: key:%d\n", key)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("skipped: key:%d:", key)), "%s", slotctl_output);
     cr_expect_gt(node_integer(node, "TTL key:%d", key), 0);
     cr_expect_eq(count_many(node, 1, "saved"), MANY_KEYS - 1);
+}
+
+Test(console_restore_interrupted, keys_that_cannot_be_compared_are_kept, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    node_expect(node, "OK", "ACL SETUSER default -pexpiretime");
+    interrupt_restore(suspend_restore(node));
+    int old = count_many(node, SAMPLE, "old");
+    cr_expect_eq(slotctl("-p %d --yes resume 1", node_port(node)), 1);
+    cr_expect(slotctl_printed("can't tell whether it has changed"));
+    cr_expect_eq(count_many(node, SAMPLE, "old"), old);
+}
+
+Test(console_restore_interrupted, checksums_respect_the_limits_of_a_node, VARIANT_TEST)
+{
+    struct node *node =
+        node_start_owner("rdbcompression no\nmaxmemory 1gb\nmaxmemory-policy "
+                         "allkeys-lru\nclient-output-buffer-limit normal 1mb 0 0\n");
+    node_expect(node, "OK", "MSET {k}1 saved {k}2 saved");
+    node_expect(node, "OK", "SAVE");
+    for (int i = 0; i < 2; i++) {
+        node_expect(node, "*", "SETRANGE {k}1 8000000 x");
+        node_expect(node, "*", "SETRANGE {k}2 8000000 x");
+        cr_assert_eq(slotctl("-p %d --yes restore %s --replace", node_port(node),
+                         node_path(node, "dump.rdb")),
+            0, "%s", slotctl_output);
+        node_expect(node, "saved", "GET {k}1");
+        cr_expect_eq(strstr(node_text(node, "INFO commandstats"), "_dump:") != NULL, i == 1);
+        node_expect(node, "OK", "CONFIG SET maxmemory 0");
+    }
 }
 
 Test(console_restore_interrupted, a_restore_without_a_state_directory_warns_of_a_repeat, LONG_TEST)
