@@ -32,8 +32,9 @@ enum {
     FILE_MAX = 4 * 1024 * 1024,
     FILES_KEPT = 50, /* of operations that have ended */
     WRITE_MS = 1000, /* between two writes of the progress */
-    LOCK_TRIES = 100,
-    LOCK_AGAIN_US = 10000,
+    LOCK_MS = 1000,
+    CREATE_LOCK_MS = 5000,
+    LOCK_AGAIN_MS = 10,
 };
 
 static const int64_t operation_file_kept_ms = 30LL * 24 * 3600 * 1000;
@@ -57,26 +58,46 @@ static const char *const operation_file_outcomes[] = {
 
 /* --- the folder --- */
 
-/* Opens the folder and locks it, which other processes do only briefly. -1: it can't, or another
- * user could have written the commands that `resume` runs. */
-static int operation_file_lock_folder(bool make, struct error *error)
+/* -1: the folder can't be opened, or another user could have written the commands that `resume`
+ * runs. */
+static int operation_file_open_folder(bool make, struct error *error)
 {
     char path[PATH_MAX];
     if (!state_file_path("operations", path, sizeof path, error) ||
         (make && !state_file_make_folder(path, error)) || !trusted_file_check(path, error))
         return -1;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    for (int i = 0; fd >= 0 && i < LOCK_TRIES; i++) {
-        if (flock(fd, LOCK_EX | LOCK_NB) == 0)
-            return fd;
-        if (errno != EWOULDBLOCK && errno != EINTR)
-            break;
-        usleep(LOCK_AGAIN_US);
+    if (fd < 0)
+        error_set(error, "can't open the directory %s: %s", path, strerror(errno));
+    return fd;
+}
+
+/* Other processes hold the lock only briefly, unless they are suspended or their disk is slow. */
+static enum operation_file_result operation_file_lock(int folder, int wait_ms, struct error *error)
+{
+    for (int ms = 0; flock(folder, LOCK_EX | LOCK_NB) != 0; ms += LOCK_AGAIN_MS) {
+        if (errno != EWOULDBLOCK && errno != EINTR) {
+            error_set(error, "can't lock slotctl's state directory: %s", strerror(errno));
+            return OPERATION_FILE_FAILED;
+        }
+        if (ms >= wait_ms) {
+            error_set(error, "another slotctl has locked the state directory, and may be "
+                             "suspended: try again when it has continued or exited");
+            return OPERATION_FILE_BUSY;
+        }
+        usleep(LOCK_AGAIN_MS * 1000);
     }
-    error_set(error, "can't open and lock the directory %s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
-    return -1;
+    return OPERATION_FILE_OPEN;
+}
+
+/* Opens an existing folder, and locks it if possible. Without the lock, an interrupted operation
+ * may briefly appear to be running, which is better than overlooking it. */
+static int operation_file_enter_folder(struct error *error)
+{
+    int folder = operation_file_open_folder(false, error);
+    if (folder >= 0)
+        operation_file_lock(folder, LOCK_MS, &(struct error){ "" });
+    return folder;
 }
 
 static int operation_file_open(int folder, unsigned number, int flags)
@@ -179,7 +200,7 @@ static int operation_file_compare(const void *a, const void *b)
     return one->number < other->number ? -1 : one->number > other->number;
 }
 
-/* Reads the files of a folder that is locked. Unless `told` is NULL, those that can't be read are
+/* Reads the files of the folder. Unless `told` is NULL, those that can't be read are
  * set aside, and it gets a text about them. */
 static void operation_file_scan(int folder, struct operation_entries *entries, struct error *told)
 {
@@ -199,7 +220,7 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
             entry.running = flock(fd, LOCK_SH | LOCK_NB) != 0;
             MEMORY_RESERVE(entries->items, entries->capacity, entries->count + 1);
             entries->items[entries->count++] = entry;
-        } else {
+        } else if (fd >= 0 || errno != ENOENT) {
             entries->damaged = entry.number;
             if (told != NULL)
                 operation_file_set_aside(folder, entry.number, told);
@@ -217,7 +238,7 @@ void operation_file_read_all(struct operation_entries *entries)
 {
     struct error error;
     *entries = (struct operation_entries){ 0 };
-    int folder = operation_file_lock_folder(false, &error);
+    int folder = operation_file_enter_folder(&error);
     if (folder >= 0) {
         operation_file_scan(folder, entries, NULL);
         close(folder);
@@ -229,7 +250,7 @@ void operation_file_set_damaged_aside(struct error *told)
     struct operation_entries entries = { 0 };
     struct error error;
     told->text[0] = '\0';
-    int folder = operation_file_lock_folder(false, &error);
+    int folder = operation_file_enter_folder(&error);
     if (folder >= 0) {
         operation_file_scan(folder, &entries, told);
         close(folder);
@@ -389,21 +410,23 @@ enum operation_file_result operation_file_create(
 {
     struct operation_entries entries = { 0 };
     damaged->text[0] = '\0';
-    enum operation_file_result result = OPERATION_FILE_FAILED;
-    int folder = operation_file_lock_folder(true, error);
-    if (folder >= 0) {
+    int folder = operation_file_open_folder(true, error);
+    enum operation_file_result result =
+        folder >= 0 ? operation_file_lock(folder, CREATE_LOCK_MS, error) : OPERATION_FILE_FAILED;
+    if (result == OPERATION_FILE_OPEN) {
         operation_file_scan(folder, &entries, damaged);
         unsigned number = entries.highest + 1;
         if (!operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
-        else if (operation_file_write(folder, number, about,
+        else if (!operation_file_write(folder, number, about,
                      operation_file_inherit(folder, number, &entries, about), file, error))
-            result = OPERATION_FILE_OPEN;
-        if (result == OPERATION_FILE_OPEN)
+            result = OPERATION_FILE_FAILED;
+        else
             operation_file_clean(folder, &entries, about);
         operation_file_free_all(&entries);
-        close(folder);
     }
+    if (folder >= 0)
+        close(folder);
     json_decref(about);
     return result;
 }
@@ -434,7 +457,7 @@ enum operation_file_result operation_file_take(
     struct operation_entry entry = { 0 };
     enum operation_file_result result = OPERATION_FILE_FAILED;
     off_t state_at;
-    int folder = operation_file_lock_folder(false, error);
+    int folder = operation_file_enter_folder(error);
     int fd = folder >= 0 ? operation_file_open(folder, number, O_RDWR) : -1;
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
         error_set(error, "operation %u is running", number);
@@ -501,7 +524,7 @@ const json_t *operation_file_get_note(const struct operation_file *file)
 static FILE *operation_file_open_attachment(const struct operation_file *file, bool writes)
 {
     struct error error;
-    int folder = operation_file_lock_folder(false, &error);
+    int folder = operation_file_enter_folder(&error);
     if (folder < 0)
         return NULL;
     int fd = openat(folder, operation_file_name_attachment(file->number).text,
@@ -602,7 +625,7 @@ void operation_file_close(
     if (file == NULL)
         return;
     if (outcome == OPERATION_SUCCEEDED || (outcome != OPERATION_RUNNING && file->undone)) {
-        int folder = operation_file_lock_folder(false, &error);
+        int folder = operation_file_enter_folder(&error);
         if (folder >= 0) {
             operation_file_unlink(folder, file->number);
             close(folder);
