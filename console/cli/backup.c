@@ -611,10 +611,10 @@ static void backup_print_result(const struct backup *backup)
         format_bytes(&bytes, size), format_duration(&took, client_now() - backup->started));
     for (size_t i = 0; i < backup->count; i++)
         if (backup->shards[i].unknown_type != 0)
-            cli_print(backup->cli,
+            cli_announce(backup->cli,
                 "%s contains values of a type that slotctl doesn't know (%d). They were copied "
                 "unchanged, but restore can't read this file: use it as the dump.rdb of a server "
-                "of the same version (%s)\n",
+                "of the same version (%s)",
                 backup->shards[i].file, backup->shards[i].unknown_type, backup->shards[i].version);
     if (strays > 0)
         cli_print(backup->cli,
