@@ -460,7 +460,8 @@ bool cli_keys_look(struct cli_keys *keys)
     return keys->failure[0] == '\0';
 }
 
-json_t *cli_keys_list_primaries(const struct model *model)
+/* The primaries that answer, as {"NODE ID": "RUN ID"}. The caller owns the object. */
+static json_t *cli_keys_list_primaries(const struct model *model)
 {
     json_t *primaries = json_object();
     for (size_t i = 0; i < model->node_count; i++) {
@@ -471,7 +472,7 @@ json_t *cli_keys_list_primaries(const struct model *model)
     return primaries;
 }
 
-bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *node)
+static bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *node)
 {
     const char *run_id = json_string_value(json_object_get(primaries, node->id.text));
     return run_id != NULL && strcmp(run_id, node->run_id) != 0;

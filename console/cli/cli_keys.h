@@ -100,11 +100,6 @@ bool cli_keys_wants(const struct cli_keys *keys, struct bytes name);
  * more keys can be written. */
 bool cli_keys_look(struct cli_keys *keys);
 
-/* The primaries that answer, as {"NODE ID": "RUN ID"}. The caller owns the object. */
-json_t *cli_keys_list_primaries(const struct model *model);
-/* Whether the node is in such a list, and has restarted since. */
-bool cli_keys_has_restarted(const json_t *primaries, const struct model_node *node);
-
 /* Records for `slotctl resume` that keys are being written to this cluster, and the command that
  * continues the work; see operation_about_command. */
 json_t *cli_keys_about(

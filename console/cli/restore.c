@@ -294,8 +294,8 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     cli_set(cli, "doubtful", json_integer(keys->skipped));
     bool kept = cli_room_report(&restore->room, &evictions);
     if (restore->left_out)
-        cli_announce(cli, "warning: some keys or functions were not restored. They were refused or "
-                          "skipped, and listed, before the restore was interrupted");
+        cli_announce(cli, "warning: some keys or functions were not restored. They are listed "
+                          "above, or were listed before the restore was interrupted");
     if (keys->failure[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s\n%s", keys->failure,
             restore_is_unrecorded(restore) ? restore_starts_over
@@ -331,7 +331,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
                              : "--missing");
     if (restore->left_out)
         return cli_fail(cli, CLI_PROBLEM,
-            "the keys or functions that were refused or skipped earlier may still have their old "
+            "the keys or functions that were refused or skipped may still have their old "
             "values\n"
             "to overwrite all keys again, repeat the restore with --replace");
     if (refusal->text[0] != '\0')
@@ -353,7 +353,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
 static void restore_write_data(void *context, struct cli_keys *keys)
 {
     struct restore *restore = context;
-    bool replaces = restore->replace && restore->begun == 0; /* not again after an interruption */
+    bool replaces = restore->replace && !restore->is_continued;
     if (keys->failure[0] != '\0' ||
         !cli_functions_load(restore->cli, &restore->functions, replaces, keys, &restore->refusal))
         return;
@@ -440,7 +440,6 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     else
         code = restore_do(restore);
     cli_functions_free(&restore->functions);
-    json_decref(restore->primaries);
     json_decref(restore->note);
     buffer_free(&restore->damage);
     buffer_free(&restore->original);

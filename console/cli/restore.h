@@ -47,7 +47,7 @@ struct restore {
     /* Fingerprints from the start of its first run, and from the start of this run. */
     struct buffer original, current;
     bool left_out; /* earlier runs have skipped keys that may have changed, or some were refused */
-    json_t *primaries;   /* owned; of its first run, see cli_keys_list_primaries; may be NULL */
+    uint64_t primaries;  /* a hash of those of its first run; 0: restored keys are in doubt */
     json_t *note;        /* owned; the saved progress on which the plan is based; NULL: none */
     struct error unsure; /* why restored keys may have been lost since; or empty */
 };

@@ -53,7 +53,6 @@ json_t *restore_about(const struct restore *restore)
     line.len = 0;
     restore_write_command(restore, false, &line);
     json_object_set_new(about, "identity", json_pack("[s]", line.data));
-    json_object_set(about, "primaries", restore->primaries); /* a note has no room for them */
     buffer_free(&line);
     return about;
 }
@@ -71,24 +70,49 @@ static bool restore_is_entry(
            (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
 }
 
+/* Changes when a primary is added, removed, restarted or promoted, even in a failback. */
+static uint64_t restore_hash_primaries(const struct model *model)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->slot_count > 0 && !model_node_is_lost(node))
+            sum += crc64(
+                crc64(crc64(0, node->id.text, NODE_ID_LEN), node->run_id, strlen(node->run_id)),
+                node->figures.replid2, strlen(node->figures.replid2));
+    }
+    return sum;
+}
+
 void restore_find_unsure_primary(struct restore *restore)
 {
-    const struct model *model = restore->cli->model;
-    json_t *primaries = restore->primaries;
-    for (void *at = json_object_iter(primaries); at != NULL;
-         at = json_object_iter_next(primaries, at)) {
-        struct node_id id;
-        int node = node_id_parse(bytes_of(json_object_iter_key(at)), &id)
-                       ? model_find_id(model, &id)
-                       : MODEL_NOBODY;
-        if (node == MODEL_NOBODY || model->nodes[node]->replica ||
-            model_node_is_lost(model->nodes[node]) ||
-            cli_keys_has_restarted(primaries, model->nodes[node]))
-            error_set(&restore->unsure,
-                "%s has been restarted or replaced since the interrupted restore began, so keys "
-                "that were restored there may have their old values again",
-                node != MODEL_NOBODY ? finding_node_name(model, node).text : "a primary");
+    if (restore->primaries == restore_hash_primaries(restore->cli->model))
+        return;
+    restore->primaries = 0;
+    error_set(&restore->unsure,
+        "the primaries have changed or restarted, or another restore has run, since this one "
+        "began. Keys that were already restored may have their old values again");
+}
+
+/* This restore may undo what other, interrupted ones have written. */
+static void restore_mark_others(const struct restore *restore)
+{
+    struct operation_entries entries;
+    interrupted_read(restore->cli->model, &entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        const struct operation_entry *entry = &entries.items[i];
+        struct operation_file *file;
+        struct error error;
+        if (json_object_get(json_object_get(entry->state, "note"), "primaries") == NULL ||
+            operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
+            continue;
+        json_t *note = json_deep_copy(operation_file_get_note(file));
+        json_object_set_new(note, "primaries", json_integer(0));
+        operation_file_note(file, note);
+        operation_file_close(
+            file, OPERATION_FAILED, "another restore has run since it was interrupted");
     }
+    operation_file_free_all(&entries);
 }
 
 /* A damaged file may be that of an interrupted run of this restore. Returns an exit code. */
@@ -129,7 +153,7 @@ int restore_continue(struct restore *restore)
     struct buffer line = { 0 };
     int code = CLI_DONE;
     restore_write_command(restore, false, &line);
-    restore->primaries = cli_keys_list_primaries(cli->model);
+    restore->primaries = restore_hash_primaries(cli->model);
     interrupted_read(cli->model, &entries);
     for (size_t i = 0; i < entries.count; i++) {
         const json_t *note = json_object_get(entries.items[i].state, "note");
@@ -138,10 +162,11 @@ int restore_continue(struct restore *restore)
         json_decref(restore->note);
         restore->note = json_deep_copy(note);
         if ((uint64_t)json_integer_value(json_object_get(note, "files")) != restore->checksum) {
-            if (note != NULL && cli->file != NULL)
+            if (note != NULL && (cli->file != NULL || restore->replace))
                 code = cli_fail(cli, CLI_PROBLEM,
                     "the files have changed since the restore was interrupted, so it can't be "
-                    "continued");
+                    "continued. To start over, run \"slotctl resume %u --forget\" first",
+                    entries.items[i].number);
         } else if (!restore->replace) {
             cli_print(cli, "continuing an interrupted restore: %s\n", restore_missing_rule);
             restore->missing = true;
@@ -155,8 +180,9 @@ int restore_continue(struct restore *restore)
                 "have changed since it began, aren't overwritten; to start over, run \"slotctl "
                 "resume %u --forget\" first\n",
                 restore_missing_rule, entries.items[i].number);
-            json_decref(restore->primaries);
-            restore->primaries = json_incref(json_object_get(entries.items[i].about, "primaries"));
+            if (restore->begun > 0)
+                restore->primaries =
+                    (uint64_t)json_integer_value(json_object_get(note, "primaries"));
             restore_find_unsure_primary(restore);
             if (restore->unsure.text[0] != '\0')
                 cli_print(restore->cli, "warning: %s. To overwrite them, start the restore over\n",
@@ -195,8 +221,9 @@ static void restore_note(
 {
     bool left_out = restore->left_out || keys->skipped > 0 || keys->refused.count > 0 ||
                     restore->too_large.count > 0 || restore->refusal.text[0] != '\0';
-    json_t *note = json_pack("{s:I,s:I,s:I,s:b}", "files", (json_int_t)restore->checksum, "written",
-        (json_int_t)written, "begun", (json_int_t)begun, "left_out", left_out);
+    json_t *note = json_pack("{s:I,s:I,s:I,s:I,s:b}", "primaries", (json_int_t)restore->primaries,
+        "files", (json_int_t)restore->checksum, "written", (json_int_t)written, "begun",
+        (json_int_t)begun, "left_out", left_out);
     if (!operation_file_note(restore->cli->file, note) && restore->replace &&
         keys->failure[0] == '\0')
         text_print(keys->failure, sizeof keys->failure,
@@ -209,6 +236,12 @@ void restore_note_start(struct restore *restore, struct cli_keys *keys)
     struct operation_file *file = restore->cli->file;
     if (file == NULL)
         return;
+    if (restore->replace)
+        restore_mark_others(restore);
+    /* The first run may have ended before it had replaced all libraries. */
+    if (restore->is_continued && restore->begun == 0)
+        restore->left_out |=
+            !cli_functions_check_versions(restore->cli, &restore->functions, &(struct error){ "" });
     if (restore->is_continued)
         operation_file_read_attachment(file, &restore->original, restore->current.len);
     restore_note(restore, keys, restore->written, restore->begun);

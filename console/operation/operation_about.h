@@ -13,7 +13,7 @@
  * "continue" in the comparison of two operations. "only_keys" marks a repair that moves keys to the
  * owner of their slots, so that the slots don't show whether it is finished. "without_aof" is
  * {ID: RUN-ID} for the ends of moves without an append-only file. "writes_keys" marks an import or
- * a restore, which may not run twice at once on one cluster; a restore also has "primaries".
+ * a restore, which may not run twice at once on one cluster.
  * "keeps" is {ID: SLOT} with a slot that stays with that primary, by which its shard is recognized
  * later. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H

@@ -4,7 +4,9 @@
 #include "tests/support/slotctl.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
+#include <fcntl.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
@@ -272,6 +274,65 @@ Test(console_restore_interrupted, checksums_respect_the_limits_of_a_node, VARIAN
     }
 }
 
+Test(console_restore_interrupted, a_restore_notices_what_may_have_undone_it, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", at_once);
+    int port = node_port(cluster->nodes[0]);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", port, scratch_path("b"));
+    for (int fails_back = 0; fails_back < 2; fails_back++) {
+        shell_run(5000, NULL, "rm -rf %s", scratch_path("b"));
+        interrupt_restore(suspend_restore(cluster->nodes[0]));
+        for (int i = 1; fails_back && i >= 0; i--) {
+            wait_until(20000, node_in_sync(cluster->nodes[i], cluster->nodes[!i]));
+            cr_assert_eq(slotctl("-p %d --yes failover %d", port, node_port(cluster->nodes[i])), 0,
+                "%s", slotctl_output);
+        }
+        if (!fails_back)
+            cr_assert_eq(slotctl("%s --match key:1", restore), 0, "%s", slotctl_output);
+        cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("their old values again"), "%s",
+            slotctl_output);
+    }
+}
+
+Test(console_restore_interrupted, a_lock_or_other_files_do_not_make_a_restore_start_over, LONG_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), scratch_path("b"));
+    interrupt_restore(suspend_restore(node));
+    node_expect(node, "OK", "SET key:0 newer");
+    int lock = open(
+        scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME")), O_RDONLY | O_CLOEXEC);
+    cr_assert_eq(flock(lock, LOCK_EX), 0);
+    cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("has locked"), "%s", slotctl_output);
+    close(lock);
+    node_expect(node, "newer", "GET key:0");
+    shell_run(5000, NULL, "rm -r %s", scratch_path("b"));
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0);
+    cr_expect(
+        slotctl("%s", restore) == 1 && slotctl_printed("files have changed"), "%s", slotctl_output);
+}
+
+Test(console_restore_interrupted, a_restore_that_is_killed_at_once_keeps_newer_functions, LONG_TEST)
+{
+    struct node *node = node_start_owner("%s", at_once);
+    const char *restore = scratch_printf(
+        "-p %d --yes restore %s --replace", node_port(node), node_path(node, "dump.rdb"));
+    load_version(node, 1);
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("killed"), restore);
+    let_some_writes_through(node, pid);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    wait_until(30000, node_info_number(node, "connected_clients") == 1);
+    load_version(node, 2);
+    cr_expect(
+        slotctl("%s", restore) == 1 && slotctl_printed("not replaced: lib"), "%s", slotctl_output);
+    node_expect(node, "2", "FCALL version 0");
+}
+
 Test(console_restore_interrupted, a_restore_without_a_state_directory_warns_of_a_repeat, LONG_TEST)
 {
     setenv("XDG_STATE_HOME", "/dev/null/state", 1);
@@ -360,7 +421,7 @@ Test(console_restore_interrupted, resumed_restore_reports_keys_that_were_refused
     client_expect_success(node_client(node), MANY_KEYS / 20);
     cr_expect_eq(slotctl("%s", restore), 1);
     cr_expect(
-        slotctl_printed("and listed, before the restore was interrupted"), "%s", slotctl_output);
+        slotctl_printed("were listed before the restore was interrupted"), "%s", slotctl_output);
 }
 
 /* Backs up many keys with the value "saved". Returns the arguments that restore them. */
