@@ -240,8 +240,8 @@ static void findings_find_last_copy(
         }
         if (recovery_has_replayed_all(primary, model->nodes[i])) {
             finding_advise(finding,
-                "clients may have deleted these keys, because the primary's append-only file "
-                "reaches the replica's offset. Before you repair the connection, %s%s. If the keys "
+                "before you repair the connection, %s%s. Clients may have deleted these keys, "
+                "because the primary's append-only file reaches the replica's offset. If they "
                 "should still exist, add them: %s restore FILE --missing. Existing keys keep the "
                 "primary's values, so keep the copy",
                 recovery_advise_on_siblings(model, index, i).text,

@@ -91,12 +91,14 @@ static bool recovery_has_gone_back(
            (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
 }
 
-/* Offsets keep growing through restarts, whereas the replication ID changes with each. */
 bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica)
 {
-    return primary->figures.loaded_replid[0] != '\0' && replica->figures.offset > 0 &&
-           primary->figures.loaded_offset >= replica->figures.offset &&
-           !recovery_has_gone_back(primary, replica);
+    const struct model_figures *its = &primary->figures, *own = &replica->figures;
+    const char *history = own->offset == own->loaded_offset && own->loaded_replid[0] != '\0'
+                              ? own->loaded_replid
+                              : own->replid;
+    return own->offset > 0 && strcmp(its->loaded_replid, history) == 0 &&
+           its->loaded_offset >= own->offset && !recovery_has_gone_back(primary, replica);
 }
 
 /* The primary of a disconnected replica whose keys a synchronization would replace with another
