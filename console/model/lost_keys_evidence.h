@@ -14,7 +14,7 @@ bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct mo
 /* The bytes of writes that were seen, and that the node lacks. */
 int64_t lost_keys_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
-/* Sets *loss if a primary has restarted with an older RDB file. The number of keys may be the
+/* Sets *loss if a primary has restarted with an older file. The number of keys may be the
  * same, as with streams. */
 bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss);

@@ -644,6 +644,27 @@ Test(console_recovery, deletions_around_a_restart_are_not_undone, VARIANT_TEST)
         "%s", slotctl_output);
 }
 
+Test(console_recovery, a_restart_with_an_older_append_only_file_is_reported, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("appendonly yes\nappendfsync always\n");
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(node));
+    for (int is_older = 0; is_older < 2; is_older++) {
+        wait_until(20000, node_in_sync(replica, node)); /* so that the file names its history */
+        node_expect(node, "OK", "SET key old");
+        const char *file = node_path(node, "appendonlydir/appendonly.aof.1.incr.aof");
+        off_t size = (off_t)file_size(file);
+        node_expect(node, "OK", "MSET key new {key}%d %s", is_older, scratch_printf("%02000d", 0));
+        slotctl("-p %d check", node_port(node));
+        node_kill(node);
+        cr_assert(!is_older || truncate(file, size) == 0);
+        node_restart(node);
+        slotctl("-p %d wait ok", node_port(node));
+        slotctl("-p %d check", node_port(node));
+        cr_expect_eq(
+            slotctl_printed("with an older append-only file"), is_older, "%s", slotctl_output);
+    }
+}
+
 Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
 {
     struct node *node = node_start_owner("save 3600 1\n");
