@@ -11,7 +11,6 @@
 #include <string.h>
 
 enum {
-    SETTLE_MS = 5000, /* within this time, a replica with all data can take over */
     SLEPT_MS = 15000, /* no merge for this long: we were suspended and may have missed anything */
 };
 
@@ -167,7 +166,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             if (had->missing_since == 0 ||
                 recovery_waits_for_loading_replica(model, shard->primary))
                 had->missing_since = now;
-            if (now - had->missing_since < SETTLE_MS)
+            if (now - had->missing_since < LOST_KEYS_SETTLE_MS)
                 continue;
             had->loss.wall = wall;
             lost_keys_log(model, shard, had, slots);
@@ -218,7 +217,7 @@ int64_t lost_keys_count_pending(const struct model *model, const struct model_sh
     if (shard->number >= model->shard_keys_count)
         return 0;
     const struct model_shard_keys *had = &model->shard_keys[shard->number];
-    return had->missing_since != 0 && model->merged_at - had->missing_since < SETTLE_MS &&
+    return had->missing_since != 0 && model->merged_at - had->missing_since < LOST_KEYS_SETTLE_MS &&
                    had->loss.severity == MODEL_BAD
                ? had->missing
                : 0;

@@ -363,6 +363,16 @@ struct lost_keys_fate {
     int holder;         /* an outdated last copy with the other keys; MODEL_NOBODY: there is none */
 };
 
+/* Whether a replica has stayed disconnected for longer than it would need to take over. Waiting for
+ * it would also hide later losses, because last_seen of the primary isn't updated meanwhile. */
+static bool lost_keys_stays_away(const struct model_node *replica, const struct model_node *primary)
+{
+    int64_t down_for = replica->figures.link_down_for;
+    return (down_for < 0 || down_for * 1000 > LOST_KEYS_SETTLE_MS) && replica->figures.replica &&
+           !replica->figures.link_up && !replica->figures.loading &&
+           primary->figures.uptime * 1000 > LOST_KEYS_SETTLE_MS;
+}
+
 static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     const struct lost_keys_sets *sets, unsigned set, const struct model_node *node)
 {
@@ -377,11 +387,16 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
         fate.lost = seen->keys - lost_keys_count_left(seen, node);
+    bool awaits_holder = fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder);
+    if (awaits_holder && lost_keys_stays_away(model->nodes[fate.holder], node)) {
+        awaits_holder = false;
+        fate.holder = MODEL_NOBODY; /* the advice for the loss is to save its keys first */
+    }
     if (fate.lost == 0 && !has_rolled_back)
         fate.result = LOST_KEYS_NONE;
     else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
              recovery_waits_for_loading_replica(model, model_find_id(model, &node->id)) ||
-             (fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder)))
+             awaits_holder)
         fate.result = LOST_KEYS_MISSING;
     else if (fate.holder == MODEL_NOBODY)
         return fate;

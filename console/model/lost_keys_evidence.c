@@ -6,35 +6,10 @@
 #include "console/model/recovery.h"
 #include <string.h>
 
-enum { CONTROL_BYTES_MAX = 1024 }; /* of PINGs and WAITs that an append-only file may lack */
-
 bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct model_node *node)
 {
     return seen->is_replica && node->last_seen.slots > 0 && !node->last_seen.is_replica &&
            strcmp(node->last_seen.run_id, node->run_id) == 0;
-}
-
-/* Whether PINGs, and the requests of a few WAITs after the last write, can have this length. */
-static bool lost_keys_may_be_control(int64_t bytes)
-{
-    enum { WAITS = 3, GETACK = sizeof "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n" - 1 };
-    for (int waits = 0; waits <= WAITS && waits * GETACK <= bytes; waits++)
-        if ((bytes - waits * GETACK) % RECOVERY_PING_BYTES == 0)
-            return true;
-    return false;
-}
-
-/* Only slotd reports where its append-only file ended. If it has a second replication ID, it has
- * been a replica since, and no longer has the data of that file. */
-static int64_t lost_keys_count_beyond_aof(
-    const struct model_last_seen *seen, const struct model_node *node)
-{
-    const struct model_figures *figures = &node->figures;
-    if (figures->second_offset > 0 || figures->loaded_offset < 0 || seen->replid[0] == '\0' ||
-        strcmp(figures->loaded_replid, seen->replid) != 0)
-        return 0;
-    int64_t bytes = seen->offset - figures->loaded_offset;
-    return bytes > CONTROL_BYTES_MAX || (bytes > 0 && !lost_keys_may_be_control(bytes)) ? bytes : 0;
 }
 
 /* A file from before several failovers has a replication ID that wasn't seen. But offsets keep
@@ -47,7 +22,7 @@ int64_t lost_keys_count_rolled_back(
     if (node->figures.aof == MODEL_AOF_OFF && seen->saving != MODEL_SAVES_AOF)
         memcpy(related.replid, node->figures.replid2, sizeof related.replid);
     int64_t bytes = recovery_count_rolled_back(&related, node);
-    return bytes > 0 ? bytes : lost_keys_count_beyond_aof(seen, node);
+    return bytes > 0 ? bytes : recovery_count_beyond_aof(node, seen->replid, seen->offset);
 }
 
 bool lost_keys_find_rollback(const struct model *model, int primary,
@@ -62,13 +37,13 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
      * restored. */
     bool certain = !lost_keys_was_last_copy(seen, node) &&
                    recovery_count_rolled_back(seen, node) > 0 &&
-                   !(seen->is_replica && (lost_keys_may_be_control(bytes) || seen->expires > 0));
+                   !(seen->is_replica && (recovery_may_be_control(bytes) || seen->expires > 0));
     *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text,
         "shard %s %s lost at least %s of writes: %s was restarted with an older %s file",
         model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
         finding_node_name(model, primary).text,
-        lost_keys_count_beyond_aof(seen, node) > 0 ? "append-only" : "RDB");
+        recovery_count_beyond_aof(node, seen->replid, seen->offset) > 0 ? "append-only" : "RDB");
     return true;
 }
 

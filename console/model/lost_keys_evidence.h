@@ -8,6 +8,7 @@ enum {
     FEW = 10,    /* this many keys may have been deleted between two polls */
     FEW_OF = 20, /* or one key in this many, if that is more */
 };
+enum { LOST_KEYS_SETTLE_MS = 5000 }; /* within this time, a replica with all data can take over */
 
 /* Whether a replica was seen with the last copy, when this primary had already restarted. */
 bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct model_node *node);

@@ -189,6 +189,27 @@ int64_t recovery_count_rolled_back(
                : 0;
 }
 
+bool recovery_may_be_control(int64_t bytes)
+{
+    enum { WAITS = 3, GETACK = sizeof "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n" - 1 };
+    for (int waits = 0; waits <= WAITS && waits * GETACK <= bytes; waits++)
+        if ((bytes - waits * GETACK) % RECOVERY_PING_BYTES == 0)
+            return true;
+    return false;
+}
+
+/* A node with a second replication ID has been a replica since, and has other data now. */
+int64_t recovery_count_beyond_aof(const struct model_node *node, const char *replid, int64_t offset)
+{
+    enum { CONTROL_BYTES_MAX = 1024 };
+    const struct model_figures *figures = &node->figures;
+    if (figures->second_offset > 0 || figures->loaded_offset < 0 || replid[0] == '\0' ||
+        strcmp(figures->loaded_replid, replid) != 0)
+        return 0;
+    int64_t bytes = offset - figures->loaded_offset;
+    return bytes > CONTROL_BYTES_MAX || (bytes > 0 && !recovery_may_be_control(bytes)) ? bytes : 0;
+}
+
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica)
 {
     struct model_last_seen known = recovery_last_known(node);

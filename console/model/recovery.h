@@ -112,6 +112,11 @@ bool recovery_was_incomplete(
  * these bytes may contain no writes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node);
+/* The same for the append-only file that slotd has loaded, and a position in the stream. */
+int64_t recovery_count_beyond_aof(
+    const struct model_node *node, const char *replid, int64_t offset);
+/* Whether PINGs, and the requests of a few WAITs after the last write, can have this length. */
+bool recovery_may_be_control(int64_t bytes);
 /* Whether a connected replica lags by more than the time between the two polls explains. */
 bool recovery_is_far_behind(const struct model_node *primary, const struct model_node *replica);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are

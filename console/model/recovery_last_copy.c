@@ -73,7 +73,7 @@ bool recovery_is_refilled(const struct model_node *primary, const struct model_n
 }
 
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
- * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
+ * of slotd says so. Otherwise, the primary knows where in the stream the file that it has loaded
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
  * had fewer keys. */
 static bool recovery_has_gone_back(
@@ -88,6 +88,7 @@ static bool recovery_has_gone_back(
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
+           recovery_count_beyond_aof(primary_node, replica->replid, replica->offset) > 0 ||
            (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
 }
 

@@ -665,6 +665,33 @@ Test(console_recovery, a_restart_with_an_older_append_only_file_is_reported, VAR
     }
 }
 
+/* The primary's file ends before the last write, which the replica has received, or hasn't. */
+Test(console_recovery, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
+{
+    for (int has_received = 0; has_received < 2; has_received++) {
+        cluster =
+            cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\nappendfsync always\n");
+        struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+        const char *file = node_path(primary, "appendonlydir/appendonly.aof.1.incr.aof");
+        node_expect(primary, "OK", "SET key old");
+        wait_until(20000, node_in_sync(replica, primary));
+        node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+        if (!has_received)
+            node_expect(primary, "1", "CLIENT KILL TYPE replica");
+        off_t size = (off_t)file_size(file);
+        node_expect(primary, "OK", "SET key %s", scratch_printf("%02000d", 0));
+        wait_until(20000, !has_received || node_in_sync(replica, primary));
+        slotctl("-p %d check", node_port(primary));
+        node_kill(primary);
+        cr_assert_eq(truncate(file, size), 0);
+        node_restart(primary);
+        if (has_received)
+            expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
+        else
+            expect_found(node_port(primary), "keys-lost", "warning", "older append-only file");
+    }
+}
+
 Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
 {
     struct node *node = node_start_owner("save 3600 1\n");
