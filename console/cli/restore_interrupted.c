@@ -157,8 +157,16 @@ int restore_continue(struct restore *restore)
     interrupted_read(cli->model, &entries);
     for (size_t i = 0; i < entries.count; i++) {
         const json_t *note = json_object_get(entries.items[i].state, "note");
-        if (!restore_is_entry(restore, &entries.items[i], line.data))
+        if (!restore_is_entry(restore, &entries.items[i], line.data)) {
+            if (restore->replace && entries.items[i].running &&
+                json_object_get(note, "primaries") != NULL)
+                cli_announce(cli,
+                    "warning: another restore is running or suspended (operation %u). If the two "
+                    "have keys in common, the cluster will have a mixture of both, and neither "
+                    "will report that",
+                    entries.items[i].number);
             continue;
+        }
         json_decref(restore->note);
         restore->note = json_deep_copy(note);
         if ((uint64_t)json_integer_value(json_object_get(note, "files")) != restore->checksum) {
@@ -193,6 +201,11 @@ int restore_continue(struct restore *restore)
         restore_warn_of_other_nodes(restore, line.data);
     if (restore->replace && restore->note == NULL && entries.damaged != 0)
         code = restore_check_damaged(restore);
+    if (restore->replace && entries.error.text[0] != '\0')
+        code = cli_fail(cli, CLI_PROBLEM,
+            "nothing was written, because slotctl can't tell whether this restore was interrupted "
+            "earlier: %s",
+            entries.error.text);
     operation_file_free_all(&entries);
     buffer_free(&line);
     return code;
@@ -201,6 +214,10 @@ int restore_continue(struct restore *restore)
 int restore_check_note(struct restore *restore)
 {
     struct cli *cli = restore->cli;
+    if (cli->file == NULL && restore->is_continued)
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was written, because the progress of this restore can't be saved\n"
+            "make slotctl's state directory writable, and run the same command again");
     const json_t *note = cli->file != NULL ? operation_file_get_note(cli->file) : restore->note;
     if (note == restore->note || json_equal(note, restore->note))
         return CLI_DONE;

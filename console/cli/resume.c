@@ -89,6 +89,8 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
 
 static int resume_list(struct cli *cli, const struct operation_entries *entries)
 {
+    if (entries->error.text[0] != '\0')
+        return cli_fail(cli, CLI_PROBLEM, "%s", entries->error.text);
     json_t *list = json_array();
     bool any_back = false;
     for (size_t i = 0; i < entries->count; i++) {

@@ -1,6 +1,6 @@
 /* A file has two lines. The first says what the operation does, and never changes. The second has a
  * fixed length and says how far the operation has progressed. It is overwritten in place, which is
- * cheap; only the first is synced to the disk.
+ * cheap; it is synced to the disk only when the file is made, and with the first note.
  *
  * The folder is locked while files are read, made or removed. Locks (flock) end with their process.
  *
@@ -200,6 +200,11 @@ static int operation_file_compare(const void *a, const void *b)
     return one->number < other->number ? -1 : one->number > other->number;
 }
 
+static void operation_file_fail_scan(struct operation_entries *entries)
+{
+    error_set(&entries->error, "can't read slotctl's state directory: %s", strerror(errno));
+}
+
 /* Reads the files of the folder. Unless `told` is NULL, those that can't be read are
  * set aside, and it gets a text about them. */
 static void operation_file_scan(int folder, struct operation_entries *entries, struct error *told)
@@ -207,6 +212,8 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
     int copy = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *files = copy >= 0 ? fdopendir(copy) : NULL;
     const struct dirent *file;
+    if (files == NULL)
+        operation_file_fail_scan(entries);
     while (files != NULL && (file = readdir(files)) != NULL) {
         int64_t number;
         off_t state_at;
@@ -220,6 +227,8 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
             entry.running = flock(fd, LOCK_SH | LOCK_NB) != 0;
             MEMORY_RESERVE(entries->items, entries->capacity, entries->count + 1);
             entries->items[entries->count++] = entry;
+        } else if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
+            operation_file_fail_scan(entries);
         } else if (fd >= 0 || errno != ENOENT) {
             entries->damaged = entry.number;
             if (told != NULL)
@@ -237,8 +246,11 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
 void operation_file_read_all(struct operation_entries *entries)
 {
     struct error error;
+    char path[PATH_MAX];
     *entries = (struct operation_entries){ 0 };
-    int folder = operation_file_enter_folder(&error);
+    if (!state_file_path("operations", path, sizeof path, &error) || access(path, F_OK) != 0)
+        return;
+    int folder = operation_file_enter_folder(&entries->error);
     if (folder >= 0) {
         operation_file_scan(folder, entries, NULL);
         close(folder);
@@ -321,22 +333,18 @@ static bool operation_file_is_repeated(const struct operation_entry *entry, cons
     return !entry->running && operation_about_repeats(about, entry->about);
 }
 
-/* Returns the state of the last operation that the new one repeats, or NULL. The new one gets its
- * run IDs, so that a restart in between is still noticed, and its attachment. */
-static const json_t *operation_file_inherit(
-    int folder, unsigned number, const struct operation_entries *entries, json_t *about)
+/* Returns the last operation that the new one repeats, or NULL. The new one gets its run IDs, so
+ * that a restart in between is still noticed. */
+static const struct operation_entry *operation_file_inherit(
+    const struct operation_entries *entries, json_t *about)
 {
-    struct operation_file_name attachment = operation_file_name_attachment(number);
-    unlinkat(folder, attachment.text, 0);
     for (size_t i = entries->count; i-- > 0;) {
         const struct operation_entry *entry = &entries->items[i];
         if (operation_file_is_repeated(entry, about)) {
             if (json_object_get(entry->state, "moves_keys") != NULL)
                 json_object_update(json_object_get(about, "without_aof"),
                     json_object_get(entry->about, "without_aof"));
-            renameat(folder, operation_file_name_attachment(entry->number).text, folder,
-                attachment.text);
-            return entry->state;
+            return entry;
         }
     }
     return NULL;
@@ -379,7 +387,7 @@ static bool operation_file_is_free(const struct operation_entries *entries,
 }
 
 static bool operation_file_write(int folder, unsigned number, const json_t *about,
-    const json_t *before, struct operation_file **file, struct error *error)
+    const struct operation_entry *before, struct operation_file **file, struct error *error)
 {
     static const char part[] = "new"; /* perhaps of a process that was killed */
     char name[16];
@@ -389,10 +397,14 @@ static bool operation_file_write(int folder, unsigned number, const json_t *abou
     off_t end = -1;
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && json_dumpfd(about, fd, JSON_COMPACT) == 0 &&
         write(fd, "\n", 1) == 1 && (end = lseek(fd, 0, SEEK_CUR)) > 0) {
-        *file = operation_file_new(number, fd, end, before);
+        *file = operation_file_new(number, fd, end, before != NULL ? before->state : NULL);
         if ((*file)->written_at != 0 && fdatasync(fd) == 0 &&
-            renameat(folder, part, folder, name) == 0)
+            renameat(folder, part, folder, name) == 0) {
+            if (before != NULL)
+                renameat(folder, operation_file_name_attachment(before->number).text, folder,
+                    operation_file_name_attachment(number).text);
             return true;
+        }
         json_decref((*file)->state);
         free(*file);
         *file = NULL;
@@ -416,10 +428,11 @@ enum operation_file_result operation_file_create(
     if (result == OPERATION_FILE_OPEN) {
         operation_file_scan(folder, &entries, damaged);
         unsigned number = entries.highest + 1;
-        if (!operation_file_is_free(&entries, NULL, about, error))
+        *error = entries.error; /* an unreadable file may be that of a running operation */
+        if (error->text[0] != '\0' || !operation_file_is_free(&entries, NULL, about, error))
             result = OPERATION_FILE_BUSY;
-        else if (!operation_file_write(folder, number, about,
-                     operation_file_inherit(folder, number, &entries, about), file, error))
+        else if (!operation_file_write(
+                     folder, number, about, operation_file_inherit(&entries, about), file, error))
             result = OPERATION_FILE_FAILED;
         else
             operation_file_clean(folder, &entries, about);
@@ -506,14 +519,25 @@ void operation_file_progress(struct operation_file *file, const struct operation
     operation_file_write_state(file);
 }
 
+static bool operation_file_sync(const struct operation_file *file)
+{
+    int folder = operation_file_open_folder(false, &(struct error){ "" });
+    if (folder >= 0) {
+        fsync(folder);
+        close(folder);
+    }
+    return fdatasync(file->fd) == 0;
+}
+
 bool operation_file_note(struct operation_file *file, json_t *note)
 {
     if (file == NULL) {
         json_decref(note);
         return true;
     }
+    bool is_first = operation_file_get_note(file) == NULL;
     json_object_set_new(file->state, "note", note);
-    return operation_file_write_state(file);
+    return operation_file_write_state(file) && (!is_first || operation_file_sync(file));
 }
 
 const json_t *operation_file_get_note(const struct operation_file *file)
@@ -540,6 +564,7 @@ bool operation_file_attach(const struct operation_file *file, struct bytes data)
     if (stream == NULL)
         return false;
     bool ok = data.len == 0 || fwrite(data.data, 1, data.len, stream) == data.len;
+    ok = ok && fflush(stream) == 0 && fsync(fileno(stream)) == 0;
     return fclose(stream) == 0 && ok;
 }
 

@@ -50,8 +50,8 @@ void operation_file_progress(
 bool operation_file_note(struct operation_file *file, json_t *note);
 /* The last note, which may be that of an operation that this one repeats; NULL: there is none. */
 const json_t *operation_file_get_note(const struct operation_file *file);
-/* Saves data that is too large for a note, and is inherited like one. It isn't synced, so a crash
- * of the machine may truncate it. False: the write has failed, and errno says why. */
+/* Saves data that is too large for a note, and is inherited like one. False: the write has failed,
+ * and errno says why. */
 bool operation_file_attach(const struct operation_file *file, struct bytes data);
 /* Appends up to `max` bytes of that data, as far as it can be read. */
 void operation_file_read_attachment(
@@ -95,11 +95,12 @@ struct operation_entry {
 struct operation_entries {
     struct operation_entry *items; /* owned; by number */
     size_t count, capacity;
-    unsigned highest; /* the highest file number */
-    unsigned damaged; /* a file that can't be read; 0: none */
+    unsigned highest;   /* the highest file number */
+    unsigned damaged;   /* a file that can't be read; 0: none */
+    struct error error; /* why files may be missing from the list; or empty */
 };
 
-/* Reads all files. There are none where the folder can't be read. */
+/* Reads all files. A folder that doesn't exist is not an error. */
 void operation_file_read_all(struct operation_entries *entries);
 void operation_file_free_all(struct operation_entries *entries);
 /* Renames the files that can't be read. `told` names them; it is empty if none was renamed. */

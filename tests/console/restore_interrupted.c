@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 TestSuite(console_restore_interrupted, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
@@ -306,6 +307,10 @@ Test(console_restore_interrupted, a_lock_or_other_files_do_not_make_a_restore_st
         scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME")), O_RDONLY | O_CLOEXEC);
     cr_assert_eq(flock(lock, LOCK_EX), 0);
     cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("has locked"), "%s", slotctl_output);
+    fchmod(lock, 0777);
+    cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("can't tell whether this restore"),
+        "%s", slotctl_output);
+    fchmod(lock, 0700);
     close(lock);
     node_expect(node, "newer", "GET key:0");
     shell_run(5000, NULL, "rm -r %s", scratch_path("b"));
