@@ -114,6 +114,7 @@ static const char *const info_texts[] = {
     "config_file",
     "master_replid",
     "master_replid2",
+    "loaded_from",
     "loaded_replid",
     "last_copy_file",
     "last_copy_replid",
@@ -312,6 +313,8 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     build_read_replid(info, "master_replid", figures->replid);
     build_read_replid(info, "master_replid2", figures->replid2);
     build_read_replid(info, "loaded_replid", figures->loaded_replid);
+    figures->loaded_nothing =
+        reply_field(info, "loaded_from", &value) && bytes_is(value, "nothing");
     build_read_replid(info, "last_copy_replid", figures->copy_replid);
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(

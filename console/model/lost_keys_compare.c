@@ -354,6 +354,15 @@ static bool lost_keys_is_displaced(
     return false;
 }
 
+/* Whether this set was on a last copy that has not taken over. After another failover or restart,
+ * offsets no longer show what the primary lacks. */
+static bool lost_keys_was_abandoned(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->is_replica && seen->is_split && seen != &node->last_seen &&
+           !lost_keys_has_continued(seen, node) && !lost_keys_was_last_copy(seen, node);
+}
+
 /* What has become of one data set, or of all. */
 struct lost_keys_fate {
     enum lost_keys_result result;
@@ -392,7 +401,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         awaits_holder = false;
         fate.holder = MODEL_NOBODY; /* the advice for the loss is to save its keys first */
     }
-    if (fate.lost == 0 && !has_rolled_back)
+    if (fate.lost == 0 && !has_rolled_back && !lost_keys_was_abandoned(seen, node))
         fate.result = LOST_KEYS_NONE;
     else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
              recovery_waits_for_loading_replica(model, model_find_id(model, &node->id)) ||
@@ -579,10 +588,16 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     for (unsigned i = 0; i < known_count; i++)
         if (known[i].wall > fate.seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
+    if (fate.lost == 0 &&
+        !lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)) {
+        *loss = lost_keys_event(&node->id, model->merged_wall, false);
+        text_print(loss->text, sizeof loss->text,
+            "%smay have lost writes: they were last seen only on a replica, and nothing shows that "
+            "%s has received them",
+            shard, finding_node_name(model, index).text);
+    }
     if (fate.lost == 0)
-        return lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)
-                   ? LOST_KEYS_LOST
-                   : LOST_KEYS_NONE;
+        return LOST_KEYS_LOST;
     *loss = lost_keys_describe(model, index, &fate);
     size_t len = strlen(loss->text);
     if (database > 0)

@@ -52,7 +52,8 @@ bool recovery_started_empty(const struct model_node *node)
 {
     enum model_saving saving = model_node_saving(node);
     return node->figures.loaded_keys == 0 && node->figures.loaded_offset <= 0 &&
-           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
+           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB ||
+               (node->figures.loaded_nothing && !node->figures.loading));
 }
 
 /* A replica that has neither loaded a file nor been connected has its keys from its time as a

@@ -685,11 +685,34 @@ Test(console_recovery, a_disconnected_replica_does_not_hide_a_rollback, LONG_TES
         node_kill(primary);
         cr_assert_eq(truncate(file, size), 0);
         node_restart(primary);
-        if (has_received)
+        if (has_received) {
             expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
-        else
-            expect_found(node_port(primary), "keys-lost", "warning", "older append-only file");
+            wait_until(
+                20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+            node_expect(primary, "OK", "SET other 1");
+            node_kill(primary);
+            node_restart(primary);
+        }
+        expect_found(node_port(primary), "keys-lost", "warning",
+            has_received ? "only on a replica" : "older append-only file");
     }
+}
+
+Test(console_recovery, new_keys_do_not_hide_the_loss_of_an_append_only_file, LONG_TEST)
+{
+    cluster = cluster_start(
+        1, 1, "cluster-node-timeout 60000\nappendonly yes\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET old 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_kill(primary);
+    shell_run(5000, NULL, "rm -rf %s %s", node_path(primary, "appendonlydir"),
+        node_path(primary, "dump.rdb"));
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(primary, "OK", "SET new 1");
+    expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
 }
 
 Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
