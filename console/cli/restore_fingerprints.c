@@ -6,12 +6,14 @@
  * only estimates, so no value is read from a node that may evict keys. */
 #include "console/cli/restore_fingerprints.h"
 
-#include "common/crc64.h"
 #include "common/memory.h"
 #include "common/rdb.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum {
     BATCH_KEYS = 1000,
@@ -80,14 +82,14 @@ static void restore_fingerprints_on_expiry(void *context, struct client_answer *
     key->expiry = reply != NULL ? reply->integer : 0;
 }
 
-/* A payload ends with its own CRC, which would cancel this one out. */
+/* CRC-64 would not do: all values of one length that end with their own CRC, such as stored DUMP
+ * payloads, have the same one. The tail differs between server versions. */
 static void restore_fingerprints_on_value(void *context, struct client_answer *answer)
 {
     struct fingerprint_key *key = context;
     const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_STRING);
     if (reply != NULL && reply->len > RDB_PAYLOAD_TAIL && key->expiry != 0)
-        key->fingerprint = crc64(crc64(UINT64_MAX, reply->str, reply->len - RDB_PAYLOAD_TAIL),
-            &key->expiry, sizeof key->expiry);
+        key->fingerprint = XXH64(reply->str, reply->len - RDB_PAYLOAD_TAIL, (uint64_t)key->expiry);
 }
 
 static void restore_fingerprints_send(struct fingerprint_key *key, const struct bytes *argv,
