@@ -39,6 +39,13 @@ struct fingerprint_reader {
     size_t count, waiting;
 };
 
+/* CRC-64 would not do: all values of one length that end with their own CRC, such as stored DUMP
+ * payloads, have the same one. The tail differs between server versions. */
+uint64_t restore_fingerprints_compute(struct bytes payload, int64_t expiry)
+{
+    return XXH64(payload.data, payload.len - RDB_PAYLOAD_TAIL, (uint64_t)expiry);
+}
+
 uint64_t restore_fingerprints_get(const struct buffer *fingerprints, int64_t position)
 {
     uint64_t fingerprint = FINGERPRINT_NO_KEY;
@@ -82,14 +89,13 @@ static void restore_fingerprints_on_expiry(void *context, struct client_answer *
     key->expiry = reply != NULL ? reply->integer : 0;
 }
 
-/* CRC-64 would not do: all values of one length that end with their own CRC, such as stored DUMP
- * payloads, have the same one. The tail differs between server versions. */
 static void restore_fingerprints_on_value(void *context, struct client_answer *answer)
 {
     struct fingerprint_key *key = context;
     const redisReply *reply = restore_fingerprints_take(key, answer, REDIS_REPLY_STRING);
     if (reply != NULL && reply->len > RDB_PAYLOAD_TAIL && key->expiry != 0)
-        key->fingerprint = XXH64(reply->str, reply->len - RDB_PAYLOAD_TAIL, (uint64_t)key->expiry);
+        key->fingerprint =
+            restore_fingerprints_compute((struct bytes){ reply->str, reply->len }, key->expiry);
 }
 
 static void restore_fingerprints_send(struct fingerprint_key *key, const struct bytes *argv,

@@ -21,6 +21,8 @@ void restore_fingerprints_add(
 /* Waits for all replies, and frees the reader. */
 void restore_fingerprints_end(struct fingerprint_reader *reader);
 
+/* For a complete DUMP payload. expiry: milliseconds since 1970, or RDB_NO_EXPIRY. */
+uint64_t restore_fingerprints_compute(struct bytes payload, int64_t expiry);
 /* FINGERPRINT_NO_KEY for a position that wasn't added. */
 uint64_t restore_fingerprints_get(const struct buffer *fingerprints, int64_t position);
 

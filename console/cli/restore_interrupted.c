@@ -9,9 +9,7 @@
 #include "common/crc64.h"
 #include "common/text.h"
 #include "common/words.h"
-#include "console/cli/cli_route.h"
 #include "console/cli/restore.h"
-#include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -288,40 +286,18 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys)
         restore_note(restore, keys, at, at);
 }
 
-static bool restore_has_value(
-    struct cli *cli, unsigned database, struct bytes name, const struct buffer *payload)
-{
-    struct bytes argv[] = { BYTES("DUMP"), name };
-    struct address owner = cli_keys_find_owner(cli, name);
-    struct buffer value = { 0 };
-    struct error error;
-    redisReply *reply =
-        cli_route_database(cli, database, argv, 2, cli_request_ms(cli), &owner, &error);
-    if (reply != NULL && reply->type == REDIS_REPLY_STRING && reply->len > 0) {
-        buffer_append(&value, reply->str, reply->len);
-        rdb_lower_payload(&value);
-    }
-    bool is_equal = bytes_equal(buffer_bytes(&value), buffer_bytes(payload));
-    freeReplyObject(reply);
-    buffer_free(&value);
-    return is_equal;
-}
-
-void restore_decide_on_key(struct restore *restore, unsigned database, struct bytes name,
-    const struct buffer *payload, struct cli_keys *keys)
+void restore_decide_on_key(const struct restore *restore, uint64_t backed_up, struct cli_keys *keys)
 {
     uint64_t original = restore_fingerprints_get(&restore->original, restore->position),
              current = restore_fingerprints_get(&restore->current, restore->position);
     keys->replace = restore->replace && !restore->is_continued && keys->only == NULL;
     keys->skip_reason = NULL;
-    if (!restore->is_continued || keys->only != NULL || restore->position < restore->written)
+    if (!restore->is_continued || keys->only != NULL || restore->position < restore->written ||
+        current == backed_up)
         return;
     bool was_read = current != FINGERPRINT_UNKNOWN && current != FINGERPRINT_NO_KEY;
     if (was_read && current == original)
         keys->replace = true;
-    else if (was_read && restore->position < restore->begun &&
-             restore_has_value(restore->cli, database, name, payload))
-        return;
     else if (current == FINGERPRINT_UNKNOWN || original == FINGERPRINT_UNKNOWN)
         keys->skip_reason = "slotctl can't tell whether it has changed";
     else
