@@ -115,6 +115,7 @@ static const char *const info_texts[] = {
     "master_replid",
     "master_replid2",
     "loaded_from",
+    "loaded_keys",
     "loaded_replid",
     "last_copy_file",
     "last_copy_replid",
@@ -314,7 +315,9 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     build_read_replid(info, "master_replid2", figures->replid2);
     build_read_replid(info, "loaded_replid", figures->loaded_replid);
     figures->loaded_nothing =
-        reply_field(info, "loaded_from", &value) && bytes_is(value, "nothing");
+        reply_field(info, "loaded_from", &value) &&
+        (bytes_is(value, "nothing") ||
+            (bytes_is(value, "aof") && reply_field_number(info, "loaded_keys", -1) == 0));
     build_read_replid(info, "last_copy_replid", figures->copy_replid);
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(

@@ -333,13 +333,16 @@ static bool lost_keys_are_missing(
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
-/* Whether the primary has continued this data set. An append-only file has no replication ID. */
+/* Whether the primary has continued this data set. Only slotd's append-only files have replication
+ * IDs. */
 static bool lost_keys_has_continued(
     const struct model_last_seen *seen, const struct model_node *node)
 {
     return strcmp(seen->replid, node->figures.replid) == 0 ||
            strcmp(seen->replid, node->figures.replid2) == 0 ||
-           (seen == &node->last_seen && node->figures.second_offset <= 0);
+           (seen == &node->last_seen && node->figures.second_offset <= 0 &&
+               (node->figures.loaded_replid[0] == '\0' ||
+                   strcmp(seen->replid, node->figures.loaded_replid) == 0));
 }
 
 /* Whether the primary has continued another set, which has no data in common with this one. Its
@@ -359,8 +362,10 @@ static bool lost_keys_is_displaced(
 static bool lost_keys_was_abandoned(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    return seen->is_replica && seen->is_split && seen != &node->last_seen &&
-           !lost_keys_has_continued(seen, node) && !lost_keys_was_last_copy(seen, node);
+    bool is_same_primary = lost_keys_was_last_copy(seen, node) &&
+                           strcmp(node->last_seen.replid2, node->figures.replid2) == 0;
+    return seen->is_replica && seen->is_split && !is_same_primary &&
+           !lost_keys_has_continued(seen, node);
 }
 
 /* What has become of one data set, or of all. */

@@ -146,7 +146,7 @@ struct model_figures {
     char replid2[41]; /* of its previous history, which it left at second_offset */
     char loaded_replid[41]; /* from the append-only file that slotd loaded; empty: none */
     int64_t loaded_offset;  /* where that file ended */
-    bool loaded_nothing;    /* slotd has read no file, and has had no full sync */
+    bool loaded_nothing;    /* slotd has loaded no keys, and has had no full sync */
     int64_t second_offset;  /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */

@@ -710,6 +710,8 @@ Test(console_recovery, new_keys_do_not_hide_the_loss_of_an_append_only_file, LON
     shell_run(5000, NULL, "rm -rf %s %s", node_path(primary, "appendonlydir"),
         node_path(primary, "dump.rdb"));
     node_restart(primary);
+    node_kill(primary);
+    node_restart(primary); /* with an empty file */
     wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     node_expect(primary, "OK", "SET new 1");
     expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
