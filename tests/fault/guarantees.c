@@ -365,8 +365,9 @@ static const char *results_path(pid_t runner)
 static struct pushers *start_clients(const struct fault_row *fault, struct cluster *cluster,
     int host, int node, enum setting setting)
 {
+    static int lists; /* a power failure can bring back those of the previous round */
     hosts_enter(host);
-    struct pushers_options options = { .list = scratch_printf("{b1}:%d:%d", host, node),
+    struct pushers_options options = { .list = scratch_printf("{b1}:%d", lists++),
         .clients = CLIENTS,
         .pipeline = 8,
         .replicas = settings[setting].replicas,
