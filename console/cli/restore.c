@@ -247,7 +247,7 @@ static void restore_visit_keys(
     restore->progress = (struct cli_progress){ 0 };
 }
 
-/* Precedes the operation, so that an interruption leaves nothing to resume without them. Returns
+/* Runs before the operation is recorded, so an interruption leaves nothing to resume. Returns
  * false and sets there.failure if it is interrupted or the cluster doesn't answer. */
 static bool restore_take_fingerprints(struct restore *restore)
 {

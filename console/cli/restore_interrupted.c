@@ -163,6 +163,11 @@ int restore_continue(struct restore *restore)
                     "have keys in common, the cluster will have a mixture of both, and neither "
                     "will report that",
                     entries.items[i].number);
+            else if (restore->replace && json_object_get(note, "primaries") != NULL)
+                cli_announce(cli,
+                    "warning: this doesn't continue the interrupted restore (operation %u), which "
+                    "has another path or other options",
+                    entries.items[i].number);
             continue;
         }
         json_decref(restore->note);

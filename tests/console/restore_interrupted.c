@@ -291,6 +291,7 @@ Test(console_restore_interrupted, a_restore_notices_what_may_have_undone_it, LON
         }
         if (!fails_back)
             cr_assert_eq(slotctl("%s --match key:1", restore), 0, "%s", slotctl_output);
+        cr_expect(fails_back || slotctl_printed("doesn't continue"), "%s", slotctl_output);
         cr_expect(slotctl("%s", restore) == 1 && slotctl_printed("their old values again"), "%s",
             slotctl_output);
     }
