@@ -333,16 +333,14 @@ static bool lost_keys_are_missing(
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
-/* Whether the primary has continued this data set. Only slotd's append-only files have replication
- * IDs. */
+/* Whether the primary has continued this data set. A restart from an append-only file changes the
+ * replication ID. */
 static bool lost_keys_has_continued(
     const struct model_last_seen *seen, const struct model_node *node)
 {
     return strcmp(seen->replid, node->figures.replid) == 0 ||
            strcmp(seen->replid, node->figures.replid2) == 0 ||
-           (seen == &node->last_seen && node->figures.second_offset <= 0 &&
-               (node->figures.loaded_replid[0] == '\0' ||
-                   strcmp(seen->replid, node->figures.loaded_replid) == 0));
+           (seen == &node->last_seen && node->figures.second_offset <= 0);
 }
 
 /* Whether the primary has continued another set, which has no data in common with this one. Its

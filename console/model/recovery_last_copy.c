@@ -50,10 +50,17 @@ static bool recovery_was_restarted(
  * have been disabled since. Only slotd still reports it then. */
 bool recovery_started_empty(const struct model_node *node)
 {
+    enum { PINGS_MAX = 100 }; /* in an append-only file without writes */
+    const struct model_figures *figures = &node->figures;
     enum model_saving saving = model_node_saving(node);
-    return node->figures.loaded_keys == 0 && node->figures.loaded_offset <= 0 &&
-           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB ||
-               (node->figures.loaded_nothing && !node->figures.loading));
+    bool has_only_pings = figures->loaded_offset % RECOVERY_PING_BYTES == 0 &&
+                          figures->loaded_offset / RECOVERY_PING_BYTES <= PINGS_MAX;
+    if (figures->loaded_keys != 0)
+        return false;
+    if (figures->loaded_nothing && !figures->loading)
+        return figures->loaded_offset <= 0 || has_only_pings;
+    return figures->loaded_offset <= 0 &&
+           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
 }
 
 /* A replica that has neither loaded a file nor been connected has its keys from its time as a
