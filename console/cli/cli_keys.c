@@ -309,7 +309,7 @@ void cli_keys_refuse_large(
 
 /* --- sending --- */
 
-static int64_t cli_keys_limit(const struct cli_keys *keys, size_t len)
+int64_t cli_keys_limit(const struct cli_keys *keys, size_t len)
 {
     int64_t limit = cli_request_ms(keys->cli) > 0 ? cli_request_ms(keys->cli) : ANSWER_MS;
     return limit + (int64_t)len * 1000 / BYTES_PER_SECOND;

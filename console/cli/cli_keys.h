@@ -31,8 +31,8 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
 struct cli_keys {
     struct cli *cli;
     bool replace; /* overwrite existing keys; may change */
-    /* If a key exists, it is listed with this reason, and counted as `skipped` instead of `existing`.
-     * A string literal, or NULL; may change. */
+    /* If a key exists, it is listed with this reason, and counted as `skipped` instead of
+     * `existing`. A string literal, or NULL; may change. */
     const char *skip_reason;
     int64_t skipped;
     struct slot_set rerouted;     /* slots for which a write got a redirect */
@@ -62,6 +62,8 @@ struct cli_key_times {
 void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace);
 /* Sets keys->failure, unless there is an earlier one. */
 void cli_keys_keep_failure(struct cli_keys *keys, const char *failure);
+/* The timeout in milliseconds for a request of `len` bytes. */
+int64_t cli_keys_limit(const struct cli_keys *keys, size_t len);
 /* The owner of the key's slot; the seed if there is none. */
 struct address cli_keys_find_owner(const struct cli *cli, struct bytes name);
 

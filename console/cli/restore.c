@@ -169,8 +169,7 @@ static bool restore_visit_next(struct restore *restore, const struct restore_fil
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
     if (ok && len <= restore->largest) {
-        restore_decide_on_key(
-            restore, restore_fingerprints_compute(buffer_bytes(&payload), record.key.expiry), keys);
+        restore_decide_on_key(restore, buffer_bytes(&payload), record.key.expiry, keys);
         cli_keys_write(keys, database, record.key.name, &payload,
             &(struct cli_key_times){
                 .expiry = record.key.expiry == RDB_NO_EXPIRY ? 0 : record.key.expiry,

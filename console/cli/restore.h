@@ -93,10 +93,9 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys);
 void restore_note_start(struct restore *restore, struct cli_keys *keys);
 /* Sets keys->replace and keys->skip_reason for the key at the current position. It isn't
  * overwritten if the interrupted restore has written it, or if it may have changed since that
- * restore began.
- * backed_up: its fingerprint in the backup. */
+ * restore began. The payload and expiry are from the backup. */
 void restore_decide_on_key(
-    const struct restore *restore, uint64_t backed_up, struct cli_keys *keys);
+    const struct restore *restore, struct bytes payload, int64_t expiry, struct cli_keys *keys);
 
 /* In a terminal, shows one line that is updated in place. */
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes);

@@ -185,11 +185,11 @@ static void restore_check_file(struct restore *restore, struct restore_file *fil
             "would be missing",
             input.name);
     }
-    if (!ok)
+    if (!ok) {
         buffer_printf(
             &restore->damage, "%s; %s can be read\n", error.text, format_keys(&count, keys));
-    if (!ok)
         restore->checksum = crc64(restore->checksum, &keys, sizeof keys);
+    }
     file->is_damaged = !ok;
     file->readable = keys;
     file->modified_ns = input.modified_ns;

@@ -19,7 +19,6 @@ enum {
     BATCH_KEYS = 1000,
     IN_FLIGHT_BYTES = 256 * 1024, /* of values, or a single larger one */
     VALUE_MAX = 16 * 1024 * 1024, /* DUMP of a larger value would block its node for too long */
-    ANSWER_MS = 60000,            /* without --timeout */
 };
 
 struct fingerprint_key {
@@ -28,7 +27,7 @@ struct fingerprint_key {
     unsigned database;
     struct buffer name;
     int64_t size;   /* bytes; 0: the value is not to be read */
-    int64_t expiry; /* the reply to PEXPIRETIME; 0: there is none */
+    int64_t expiry; /* the reply to PEXPIRETIME; 0: that command has failed */
     uint64_t fingerprint;
 };
 
@@ -105,7 +104,7 @@ static void restore_fingerprints_send(struct fingerprint_key *key, const struct 
     struct address owner = cli_keys_find_owner(cli, buffer_bytes(&key->name));
     key->reader->waiting++;
     client_node_send(cli_connection_database(cli, &owner, key->database), argv, argc,
-        cli_request_ms(cli) > 0 ? cli_request_ms(cli) : ANSWER_MS, on_answer, key);
+        cli_keys_limit(key->reader->keys, 0), on_answer, key);
 }
 
 static bool restore_fingerprints_has_answers(void *context)

@@ -92,6 +92,29 @@ void restore_find_unsure_primary(struct restore *restore)
         "began. Keys that were already restored may have their old values again");
 }
 
+/* Whether the operation is a restore that has saved its progress. */
+static bool restore_has_progress(const struct operation_entry *entry)
+{
+    return json_object_get(json_object_get(entry->state, "note"), "primaries") != NULL;
+}
+
+static void restore_warn_of_other_restore(
+    const struct restore *restore, const struct operation_entry *entry)
+{
+    if (!restore->replace || !restore_has_progress(entry))
+        return;
+    if (entry->running)
+        cli_announce(restore->cli,
+            "warning: another restore is running or suspended (operation %u). If the two have keys "
+            "in common, they will overwrite each other without further warning",
+            entry->number);
+    else
+        cli_announce(restore->cli,
+            "warning: this command doesn't continue the interrupted restore (operation %u), "
+            "because the path or options differ",
+            entry->number);
+}
+
 /* This restore may undo what other, interrupted ones have written. */
 static void restore_mark_others(const struct restore *restore)
 {
@@ -101,7 +124,7 @@ static void restore_mark_others(const struct restore *restore)
         const struct operation_entry *entry = &entries.items[i];
         struct operation_file *file;
         struct error error;
-        if (json_object_get(json_object_get(entry->state, "note"), "primaries") == NULL ||
+        if (!restore_has_progress(entry) ||
             operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
             continue;
         json_t *note = json_deep_copy(operation_file_get_note(file));
@@ -156,18 +179,7 @@ int restore_continue(struct restore *restore)
     for (size_t i = 0; i < entries.count; i++) {
         const json_t *note = json_object_get(entries.items[i].state, "note");
         if (!restore_is_entry(restore, &entries.items[i], line.data)) {
-            if (restore->replace && entries.items[i].running &&
-                json_object_get(note, "primaries") != NULL)
-                cli_announce(cli,
-                    "warning: another restore is running or suspended (operation %u). If the two "
-                    "have keys in common, the cluster will have a mixture of both, and neither "
-                    "will report that",
-                    entries.items[i].number);
-            else if (restore->replace && json_object_get(note, "primaries") != NULL)
-                cli_announce(cli,
-                    "warning: this doesn't continue the interrupted restore (operation %u), which "
-                    "has another path or other options",
-                    entries.items[i].number);
+            restore_warn_of_other_restore(restore, &entries.items[i]);
             continue;
         }
         json_decref(restore->note);
@@ -291,14 +303,15 @@ void restore_note_end(struct restore *restore, struct cli_keys *keys)
         restore_note(restore, keys, at, at);
 }
 
-void restore_decide_on_key(const struct restore *restore, uint64_t backed_up, struct cli_keys *keys)
+void restore_decide_on_key(
+    const struct restore *restore, struct bytes payload, int64_t expiry, struct cli_keys *keys)
 {
     uint64_t original = restore_fingerprints_get(&restore->original, restore->position),
              current = restore_fingerprints_get(&restore->current, restore->position);
     keys->replace = restore->replace && !restore->is_continued && keys->only == NULL;
     keys->skip_reason = NULL;
     if (!restore->is_continued || keys->only != NULL || restore->position < restore->written ||
-        current == backed_up)
+        current == restore_fingerprints_compute(payload, expiry))
         return;
     bool was_read = current != FINGERPRINT_UNKNOWN && current != FINGERPRINT_NO_KEY;
     if (was_read && current == original)
