@@ -243,7 +243,7 @@ static void findings_find_last_copy(
                 "before you repair the connection, %s%s. Clients may have deleted these keys, "
                 "because the primary's append-only file reaches the replica's offset. If they "
                 "should still exist, add them: %s restore FILE --missing. Existing keys keep the "
-                "primary's values, so keep the copy",
+                "primary's values, so don't delete the saved file",
                 recovery_advise_on_siblings(model, index, i).text,
                 recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text);
