@@ -21,7 +21,13 @@ static const char *const move_record_deleting[] = { "del", "unlink", "pop", "rem
     "flush", "trim", "expire", "getex", "hsetex", "interstore", "unionstore", "diffstore",
     "rangestore", "searchstore", "georadius", "sort", "bitop", "json.forget", "json.merge" };
 
-/* Those that can delete several keys, and in how many slots. */
+/* Parts of the names that match those, although the commands delete no keys: PEXPIRETIME, SORT_RO,
+ * subcommands such as SCRIPT FLUSH and XGROUP DELCONSUMER, and the commands of streams, which may be
+ * empty. */
+static const char *const move_record_harmless[] = { "expiretime", "_ro", "|", "xdel", "xackdel",
+    "xtrim" };
+
+/* Commands that can delete several keys, and in how many slots. */
 static const struct {
     const char *name;
     int slots;
@@ -40,6 +46,14 @@ static int64_t move_record_field(struct bytes info, const char *name)
     return move_record_limit(reply_field_number(info, name, 0));
 }
 
+static bool move_record_has_part(struct bytes name, const char *const *parts, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (memmem(name.data, name.len, parts[i], strlen(parts[i])))
+            return true;
+    return false;
+}
+
 static void move_record_add_command(struct move_stats *stats, struct bytes name, int64_t calls)
 {
     for (size_t i = 0; i < sizeof move_record_deleting_many / sizeof *move_record_deleting_many;
@@ -49,12 +63,11 @@ static void move_record_add_command(struct move_stats *stats, struct bytes name,
             return;
         }
     }
-    for (size_t i = 0; i < sizeof move_record_deleting / sizeof *move_record_deleting; i++) {
-        if (memmem(name.data, name.len, move_record_deleting[i], strlen(move_record_deleting[i]))) {
-            stats->removed += calls;
-            return;
-        }
-    }
+    if (move_record_has_part(name, move_record_deleting,
+            sizeof move_record_deleting / sizeof *move_record_deleting) &&
+        !move_record_has_part(
+            name, move_record_harmless, sizeof move_record_harmless / sizeof *move_record_harmless))
+        stats->removed += calls;
 }
 
 /* Adds the lines like cmdstat_del:calls=3,... */
