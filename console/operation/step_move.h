@@ -25,6 +25,14 @@ struct move_batch {
     void (*done)(struct moving_slot *slot);
 };
 
+/* The same while their expiry times are being read, see step_move_expiry.c. */
+struct move_expiry {
+    size_t next;        /* index in the MIGRATE of the key whose time arrives next */
+    size_t waiting;     /* for answers */
+    struct error error; /* empty: no request has failed */
+    void (*done)(struct moving_slot *slot, const char *error);
+};
+
 /* State of one moving slot. When the slot is done, the entry is reused for another. */
 struct moving_slot {
     struct operation *operation;
@@ -64,6 +72,7 @@ struct moving_slot {
     size_t argc, keys;                  /* of that MIGRATE: arguments, and keys among them */
     unsigned wanted;                    /* keys that were requested for it */
     struct move_batch batch;
+    struct move_expiry expiry;
     bool last_keys;        /* it has all keys that were left */
     bool migrating;        /* it runs */
     unsigned queue_number; /* the lowest runs next; 0: it doesn't wait */
@@ -234,6 +243,8 @@ struct step_move {
     int64_t named_at;         /* wall clock when the names were last set; 0: never */
     unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
     unsigned name_losses;     /* these, plus closed connections, at named_at */
+    bool hides_expiry;        /* the source refuses PEXPIRETIME */
+    bool has_lowered_expiry;  /* of a key, and the user has been told */
     struct move_replicas replicas;
     struct move_crossing crossing;
     struct move_count count;
@@ -456,6 +467,13 @@ unsigned step_batch_count_keys(const struct moving_slot *slot);
  * `done`, perhaps before it returns. */
 void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot *slot));
 
+/* --- step_move_expiry.c --- */
+
+/* Lowers any expiry time in the slot's MIGRATE that would overflow at the target. Then calls `done`,
+ * perhaps before it returns. If `error` isn't NULL, the MIGRATE must not be sent. */
+void step_expiry_protect(
+    struct moving_slot *slot, void (*done)(struct moving_slot *slot, const char *error));
+
 /* --- step_move_databases.c --- */
 
 /* Selects the database whose keys are moving, for the next command on that connection. */
@@ -476,6 +494,9 @@ void step_move_slot_send(struct operation *operation);
 /* Sends one command on the slot's own connection, and doesn't repeat it. */
 void step_move_slot_ask(struct moving_slot *slot, int node, step_on_reply *on_reply,
     const struct bytes *argv, size_t argc);
+/* The same for a command with a key of the slot, to the source, even if that isn't the owner. */
+void step_move_slot_ask_source(
+    struct moving_slot *slot, step_on_reply *on_reply, const struct bytes *argv, size_t argc);
 /* Whether the reply is a reply to CLUSTER GETKEYSINSLOT. */
 bool step_move_is_key_list(const redisReply *reply);
 /* Ends the slot because its MIGRATE has failed for good. A source that isn't the owner is closed

@@ -85,9 +85,6 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
     for (size_t i = slot->argc - slot->keys; i < slot->argc; i++) {
         struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), slot->argv[i], BYTES("SAMPLES"),
             BYTES("1000") };
-        if (slot->source_imports)
-            step_move_slot_ask(
-                slot, slot->operation->move->source, step_ignore_reply, &BYTES("ASKING"), 1);
-        step_move_slot_ask(slot, slot->operation->move->source, step_batch_on_size, argv, 5);
+        step_move_slot_ask_source(slot, step_batch_on_size, argv, 5);
     }
 }

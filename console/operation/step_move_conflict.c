@@ -272,7 +272,9 @@ static void step_conflict_on_source_ttl(
         return;
     int64_t kept = slot->source_imports ? slot->ttl : ms,
             dropped = slot->source_imports ? ms : slot->ttl;
-    step_conflict_take_result(slot, ms < 0, ms >= 0 && dropped - EXPIRY_SLACK_MS <= kept);
+    bool is_endless = kept > INT64_MAX / 2; /* step_move_expiry.c may have lowered it */
+    step_conflict_take_result(
+        slot, ms < 0, ms >= 0 && (is_endless || dropped - EXPIRY_SLACK_MS <= kept));
 }
 
 static void step_conflict_on_target_ttl(

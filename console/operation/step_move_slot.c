@@ -218,7 +218,8 @@ static const char step_slot_silence[] = "IOERR the target doesn't answer";
 
 static void step_slot_ask_target(struct moving_slot *slot);
 
-static void step_slot_migrate_failed(struct moving_slot *slot, const char *error)
+/* may_arrive: keys may be on their way to the target. */
+static void step_slot_retry(struct moving_slot *slot, const char *error, bool may_arrive)
 {
     struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
     slot->operation->move->roles.known_at = 0;
@@ -231,13 +232,19 @@ static void step_slot_migrate_failed(struct moving_slot *slot, const char *error
     if (slot->failures == 1 && !step_slot_others_fail(slot))
         step_log(slot->operation, "slot %u: MIGRATE failed, retrying: %.300s%s", slot->number,
             error,
-            strstr(error, "Target instance replied") == NULL && !step_request_is_busy(error) &&
-                    !step_move_is_cluster_down(error)
+            may_arrive
                 ? ". The keys may still reach the target, so a key that a client deletes now may "
                   "reappear"
                 : "");
     slot->next = step_slot_ask_target;
     event_add(slot->timer, &wait);
+}
+
+static void step_slot_migrate_failed(struct moving_slot *slot, const char *error)
+{
+    step_slot_retry(slot, error,
+        strstr(error, "Target instance replied") == NULL && !step_request_is_busy(error) &&
+            !step_move_is_cluster_down(error));
 }
 
 static void step_slot_on_target_asked(
@@ -426,10 +433,19 @@ void step_move_slot_send(struct operation *operation)
     }
 }
 
-static void step_slot_enqueue(struct moving_slot *slot)
+static void step_slot_on_protected(struct moving_slot *slot, const char *error)
 {
+    if (error != NULL) {
+        step_slot_retry(slot, error, false);
+        return;
+    }
     slot->queue_number = ++slot->operation->move->queue_end;
     step_move_slot_send(slot->operation);
+}
+
+static void step_slot_enqueue(struct moving_slot *slot)
+{
+    step_expiry_protect(slot, step_slot_on_protected);
 }
 
 /* MIGRATE host port "" database timeout [AUTH password | AUTH2 user password] KEYS key ...
@@ -534,6 +550,15 @@ void step_move_slot_ask(struct moving_slot *slot, int node, step_on_reply *on_re
 {
     step_ask_on(slot->operation, node, step_slot_connection(slot, node), 1,
         step_slot_limit(slot->operation, node), on_reply, slot, argv, argc);
+}
+
+void step_move_slot_ask_source(
+    struct moving_slot *slot, step_on_reply *on_reply, const struct bytes *argv, size_t argc)
+{
+    int source = slot->operation->move->source;
+    if (slot->source_imports)
+        step_move_slot_ask(slot, source, step_ignore_reply, &BYTES("ASKING"), 1);
+    step_move_slot_ask(slot, source, on_reply, argv, argc);
 }
 
 void step_move_slot_replace(struct moving_slot *slot)

@@ -73,6 +73,8 @@ Test(move_counts, a_cancelled_move_reports_a_loss, LONG_TEST)
 {
     suspend_move(start_cluster("redis-server"));
     lose_moved_keys();
+    for (int i = 0; i < 2 * SLOTCTL_BALLAST; i++) /* these delete no keys */
+        node_text(target, i % 2 ? "PEXPIRETIME {06S}0" : "XTRIM {06S}0 MAXLEN 0");
     kill(pid, SIGINT);
     finish_move();
     cr_expect(
@@ -442,4 +444,23 @@ Test(move_counts, a_migration_that_outlives_slotctl_is_compared, LONG_TEST)
     wait_until(30000, strcmp(node_text(target, "EXISTS {06S}"), "0") == 0);
     node_expect(target, "OK", "CONFIG SET min-replicas-to-write 0");
     expect_loss_until_dismissed("keys of slot 0 are lost");
+}
+
+/* A key is dropped only if the clock advances during its MIGRATE, hence the large value. */
+Test(move_counts, keys_with_the_latest_possible_expiry_arrive, LONG_TEST)
+{
+    start_cluster(node_find_peer("redis"));
+    node_expect(source, "4000001", "SETRANGE {06S}0 4000000 x");
+    for (int i = 0; i < 29; i++)
+        node_expect(source, "1", "PEXPIREAT {06S}%d 9223372036854775807", i);
+    const char *move =
+        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target));
+    node_expect(source, "OK", "ACL SETUSER default -pexpireat");
+    cr_expect(
+        slotctl("%s", move) == 1 && slotctl_printed("could not lower it"), "%s", slotctl_output);
+    node_expect(source, "OK", "ACL SETUSER default +pexpireat");
+    cr_expect_eq(slotctl("%s", move), 0, "%s", slotctl_output);
+    node_expect(target, "30", "DBSIZE");
+    node_expect(target, "-1", "PTTL {06S}29");
+    cr_expect_geq(node_integer(target, "PEXPIRETIME {06S}0"), INT64_MAX - 86400000);
 }
