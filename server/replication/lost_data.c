@@ -54,7 +54,8 @@ enum {
     CLEARLY_LESS = 90,           /* percent of the local keys */
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
-    EMPTY_AOF = 256,             /* bytes of an append-only file without commands, at most */
+    AOF_KEY_MIN = 13, /* bytes that creating a key adds to an append-only file, as with MSET */
+    EMPTY_AOF = 256,  /* bytes of an append-only file without commands, at most */
 };
 
 /* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */
@@ -129,9 +130,20 @@ struct lost_data_answer {
     bool has_other_origin;
 };
 
+/* Whether Redis or Valkey has an append-only file without a base, whose commands are too short to
+ * have created the keys that are here. With RDB preambles, no rewrite can have left it that way. */
+static bool lost_data_may_have_new_aof(struct bytes info)
+{
+    int64_t size = lost_data_find_number(info, "\naof_current_size:");
+    return lost_data_find(info, "\nloaded_from:").len == 0 && size > EMPTY_AOF &&
+           lost_data_find_number(info, "\naof_base_size:") == 0 &&
+           (uint64_t)size / AOF_KEY_MIN < data_set_count_keys();
+}
+
 /* For Redis and Valkey. They report a base size of 0 if they found no file, but also for an empty
- * base without an RDB preamble. Loaded commands count as changes. So a file that has grown counts
- * as new only if its function libraries explain all of them. */
+ * base without an RDB preamble. Loaded commands count as changes. So unless the primary is known
+ * to write preambles, a file that has grown counts as new only if its function libraries explain
+ * all changes. */
 static bool lost_data_has_loaded_aof(struct bytes info)
 {
     int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
@@ -145,7 +157,7 @@ static bool lost_data_has_loaded_aof(struct bytes info)
 /* slotd reports this directly. An RDB file without keys, as after FLUSHALL, shows
  * only by the position that it names. A replica that is promoted without any data reports the
  * position 1. */
-static enum loaded lost_data_find_loaded(struct bytes info)
+static enum loaded lost_data_find_loaded(struct bytes info, bool has_new_aof)
 {
     struct bytes from = lost_data_find(info, "\nloaded_from:");
     if (from.len > 0)
@@ -153,7 +165,7 @@ static enum loaded lost_data_find_loaded(struct bytes info)
                : bytes_is(from, "rdb")                              ? LOADED_RDB
                : bytes_is(from, "aof")                              ? LOADED_AOF
                                                                     : LOADED_ALL;
-    if (lost_data_has_loaded_aof(info))
+    if (!has_new_aof && lost_data_has_loaded_aof(info))
         return LOADED_ALL;
     bool has_file = lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") > 0 ||
                     lost_data_find_number(info, "\nrdb_last_load_keys_expired:") > 0 ||
@@ -343,14 +355,15 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
                answer->uptime <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
-static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_question *question,
-    struct lost_data_processes *processes, struct error *error)
+static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
+    const struct lost_data_question *question, struct lost_data_processes *processes,
+    struct error *error)
 {
     struct bytes process = lost_data_find(info, "\nrun_id:");
     struct lost_data_answer answer = {
         .uptime = lost_data_find_number(info, "\nuptime_in_seconds:"),
         .keys = lost_data_find_keys(info),
-        .loaded = lost_data_find_loaded(info),
+        .loaded = lost_data_find_loaded(info, has_new_aof),
         .is_untouched = lost_data_is_untouched(info),
     };
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
@@ -426,10 +439,37 @@ static void lost_data_log_refusal(struct lost_data_processes *processes, const c
         line + 1);
 }
 
+/* Sends a command, and reads the first line of the reply. */
+static bool lost_data_ask(struct primary_socket *socket, const struct bytes *argv, size_t argc,
+    char line[PRIMARY_LINE_MAX], struct error *error)
+{
+    struct buffer request = { 0 };
+    resp_write_command(&request, argv, argc);
+    bool ok = primary_socket_send(socket, buffer_bytes(&request), error) &&
+              primary_socket_read_line(socket, line, error);
+    buffer_free(&request);
+    return ok;
+}
+
+/* Sets *has_preamble if the primary shows that it has aof-use-rdb-preamble yes. */
+static bool lost_data_ask_preamble(
+    struct primary_socket *socket, bool *has_preamble, struct error *error)
+{
+    enum { LINES = 4 }; /* of two bulk strings */
+    char line[PRIMARY_LINE_MAX];
+    bool ok = lost_data_ask(socket,
+        (struct bytes[]){ BYTES("CONFIG"), BYTES("GET"), BYTES("aof-use-rdb-preamble") }, 3, line,
+        error);
+    bool has_value = ok && strcmp(line, "*2") == 0;
+    for (int i = 0; has_value && ok && i < LINES; i++)
+        ok = primary_socket_read_line(socket, line, error);
+    *has_preamble = ok && strcmp(line, "yes") == 0;
+    return ok;
+}
+
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
     struct lost_data_processes *processes, enum lost_data *lost, struct error *error)
 {
-    struct buffer request = { 0 };
     struct buffer *input = &socket->input;
     char line[PRIMARY_LINE_MAX];
     int64_t len;
@@ -437,10 +477,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     processes->may_have_json = true;
     processes->is_replica = false;
     processes->asked[0] = '\0';
-    resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
-    bool ok = primary_socket_send(socket, buffer_bytes(&request), error) &&
-              primary_socket_read_line(socket, line, error);
-    buffer_free(&request);
+    bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok)
         lost_data_log_refusal(processes, line);
     if (!ok || line[0] != '$' || !number_parse(bytes_of(line + 1), &len))
@@ -459,7 +496,14 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
             break;
         }
     }
-    *lost = lost_data_judge((struct bytes){ input->data, (size_t)len }, question, processes, error);
-    buffer_consume(input, (size_t)len + 2);
-    return true;
+    struct buffer info = { 0 };
+    bool has_new_aof = false;
+    buffer_append(&info, input->data, (size_t)len + 2);
+    buffer_consume(input, info.len);
+    if (lost_data_may_have_new_aof(buffer_bytes(&info)))
+        ok = lost_data_ask_preamble(socket, &has_new_aof, error);
+    if (ok)
+        *lost = lost_data_judge(buffer_bytes(&info), has_new_aof, question, processes, error);
+    buffer_free(&info);
+    return ok;
 }

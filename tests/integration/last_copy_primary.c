@@ -173,6 +173,41 @@ Test(last_copy_primary, flushed_redis_primary_that_refuses_info_is_not_replaced,
     cr_expect(node_log_has(replica, "dump.rdb.replaced-"));
 }
 
+/* The replica is paused until the restarted primary has taken some writes. The primary either loses
+ * its append-only file, or keeps one whose base is empty, and has deleted the keys itself. */
+static void restart_redis_with_few_keys(bool loses_file)
+{
+    struct cluster *cluster = cluster_start_mixed(1, 1, 1,
+        "%sappendonly yes\naof-use-rdb-preamble %s\n", long_timeout, loses_file ? "yes" : "no");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(primary, "OK", "FLUSHALL");
+    node_text(primary, "BGREWRITEAOF");
+    node_wait_aof_rewrite(primary);
+    node_stop(primary);
+    if (loses_file)
+        shell_run(10000, NULL, "rm -r %s", node_path(primary, "appendonlydir"));
+    node_restart(primary);
+    wait_until(
+        20000, strcmp(node_text(primary, "SET new %s", scratch_printf("%01000d", 0)), "OK") == 0);
+    node_resume(replica);
+    wait_until(20000, node_in_sync(replica, primary) || node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), loses_file ? KEYS : 1, "%s", node_log(replica));
+}
+
+Test(last_copy_primary, redis_primary_with_a_new_append_only_file_is_replaced, CASE_TEST)
+{
+    restart_redis_with_few_keys(true);
+}
+
+Test(last_copy_primary, redis_primary_with_its_file_without_a_preamble_stays, LONG_TEST)
+{
+    restart_redis_with_few_keys(false);
+}
+
 Test(last_copy_primary, primary_without_its_data_is_replaced_with_the_votes_of_redis, CASE_TEST)
 {
     restart_empty_primary(cluster_start_mixed(6, 3, 1, "%s", long_timeout));
