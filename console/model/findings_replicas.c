@@ -68,6 +68,53 @@ static void findings_find_no_replica(
     }
 }
 
+/* Whether a replica of this shard may be elected; -1: of any shard. */
+static bool findings_has_candidate(const struct model *model, int shard)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && !node->no_failover && !model_node_is_lost(node) &&
+            (shard < 0 || node->shard == shard))
+            return true;
+    }
+    return false;
+}
+
+static bool findings_warn_of(const struct findings *findings, const struct model_node *node)
+{
+    for (size_t i = 0; i < findings->total; i++)
+        if (findings->items[i]->severity != FINDING_NOTE &&
+            node_id_equal(&findings->items[i]->node, &node->id))
+            return true;
+    return false;
+}
+
+/* The directive may have been left set by an interrupted operation, or after an outage. It is still
+ * needed while a primary is down, or something else is wrong with the replica. */
+static void findings_find_no_failover(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->slot_count > 0 && model_node_is_lost(model->nodes[i]))
+            return;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->no_failover || node->shard < 0 || !finding_has_figures(node) ||
+            (node->replica ? !node->figures.link_up || findings_warn_of(findings, node)
+                           : !findings_has_candidate(model, -1)))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s won't take over automatically%s: it has cluster-replica-no-failover yes",
+            finding_node_name(model, i).text, node->replica ? "" : " once it becomes a replica");
+        finding_advise(finding,
+            "unless that is intended, run %s config set cluster-replica-no-failover no --at %s",
+            finding_command(model, node).text, node->id.text);
+        if (!node->replica || findings_has_candidate(model, node->shard) ||
+            !findings_has_candidate(model, -1))
+            finding->severity = FINDING_NOTE;
+    }
+}
+
 static const char findings_format_advice[] =
     "see its log for details; upgrade it, or replace it with another node. If the primary is "
     "slotd, check its rdb-format: use valkey only if the replica runs Valkey 9";
@@ -568,6 +615,8 @@ const struct finding_row findings_of_replicas[] = {
         .note_if_no_slots = true },
     { "full-syncs-repeat", FINDING_WARNING, 0, findings_find_resyncs,
         "higher latency during each sync", FINDING_IN_CONFIG },
+    { "failover-disabled", FINDING_WARNING, LINK_MS, findings_find_no_failover,
+        "nothing, until its primary fails", FINDING_AT_NODE },
     { "one-host", FINDING_WARNING, 0, findings_find_shared_hosts, "nothing, until that host fails",
         FINDING_AT_NODE },
     { NULL },

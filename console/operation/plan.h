@@ -44,6 +44,7 @@ struct plan_node {
     char run_id[NODE_ID_LEN + 1]; /* empty: not known */
     bool primary;
     bool lacks_aof;                             /* so it may lose keys in a restart */
+    bool is_barred;                             /* PLAN_BAR_ELECTION is in effect */
     bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
@@ -74,15 +75,17 @@ enum plan_step_kind {
     PLAN_WAIT_OK,     /* wait until all nodes say cluster_state:ok */
     PLAN_UNPAUSE,     /* node ends the pause of its clients */
     PLAN_KILL_SCRIPT, /* node ends the script that it runs */
-    PLAN_KILL_FUNCTION, /* the same for a function */
-    PLAN_SAVE,          /* node writes an RDB file */
-    PLAN_SET,           /* all nodes of the plan get this value of this directive */
-    PLAN_TLS_PREPARE,   /* node accepts bus connections with and without TLS */
-    PLAN_TLS_OPEN_PORT, /* node gets the client port `count`, as this directive */
-    PLAN_TLS_SWITCH,    /* node gets this value of tls-cluster and tls-replication */
-    PLAN_TLS_FINISH,    /* node accepts only bus connections of its own kind */
-    PLAN_LOGIN,         /* node gets the password of peer, its primary */
-    PLAN_SYNC,          /* wait until node has all data of peer, its primary */
+    PLAN_KILL_FUNCTION,  /* the same for a function */
+    PLAN_SAVE,           /* node writes an RDB file */
+    PLAN_SET,            /* all nodes of the plan get this value of this directive */
+    PLAN_TLS_PREPARE,    /* node accepts bus connections with and without TLS */
+    PLAN_TLS_OPEN_PORT,  /* node gets the client port `count`, as this directive */
+    PLAN_TLS_SWITCH,     /* node gets this value of tls-cluster and tls-replication */
+    PLAN_TLS_FINISH,     /* node accepts only bus connections of its own kind */
+    PLAN_LOGIN,          /* node gets the password of peer, its primary */
+    PLAN_BAR_ELECTION,   /* node gets cluster-replica-no-failover yes */
+    PLAN_ALLOW_ELECTION, /* node gets cluster-replica-no-failover no */
+    PLAN_SYNC,           /* wait until node has all data of peer, its primary */
 };
 
 enum { PLAN_STEP_KINDS = PLAN_SYNC + 1, PLAN_NO_NODE = -1 };

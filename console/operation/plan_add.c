@@ -241,12 +241,12 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++) {
         plan->nodes[i].primary = false;
-        plan_add_step(plan, PLAN_REPLICATE, (int)i, peer);
+        plan_add_replicate(plan, model, (int)i, peer);
     }
     if (to != MODEL_NOBODY) {
         plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
         for (size_t i = 0; i < count; i++)
-            plan_add_step(plan, PLAN_SYNC, (int)i, peer);
+            plan_add_sync(plan, (int)i, peer);
         plan_add_note_risks(plan, model, count, primary);
         plan_note_migration(plan, model, primary, count);
     } else {
@@ -285,7 +285,7 @@ static void plan_add_write_summary(const struct plan *plan, struct buffer *out)
     buffer_printf(out, " as %s", roles[is_replica][count > 1]);
     if (is_replica) {
         buffer_append_text(out, " of ");
-        plan_text_write_node(plan, plan->steps[plan->step_count - 1].peer, out);
+        plan_text_write_node(plan, plan_find_step(plan, PLAN_MEET)->peer, out);
     }
 }
 
@@ -298,7 +298,7 @@ static void plan_add_write_command(const struct plan *plan, struct buffer *out)
         buffer_printf(out, " %s", address);
     }
     if (!plan->nodes[0].primary)
-        buffer_printf(out, " --to %s", plan->nodes[plan->steps[plan->step_count - 1].peer].id.text);
+        buffer_printf(out, " --to %s", plan->nodes[plan_find_step(plan, PLAN_MEET)->peer].id.text);
 }
 
 const struct plan_texts plan_add_texts = { "add", plan_add_write_summary, plan_add_write_command };

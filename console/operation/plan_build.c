@@ -77,6 +77,34 @@ struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int
     return step;
 }
 
+/* CLUSTER REPLICATE comes first: if it is refused, the node must remain electable in its old shard. */
+void plan_add_replicate(struct plan *plan, const struct model *model, int node, int peer)
+{
+    const struct model_node *own = model->nodes[model_find_id(model, &plan->nodes[node].id)];
+    bool changes_primary = own->replica && !node_id_equal(&own->primary, &plan->nodes[peer].id);
+    plan_add_step(plan, PLAN_REPLICATE, node, peer);
+    if (model_node_is_slotd(own) || own->no_failover ||
+        !(changes_primary || setting_number(&own->settings, SETTING_VALIDITY_FACTOR, 0) == 0))
+        return;
+    if (own->settings.known[SETTING_VALIDITY_FACTOR]) /* CONFIG is available */
+        plan_add_step(plan, PLAN_BAR_ELECTION, node, PLAN_NO_NODE);
+    else
+        plan_note(plan,
+            "if %s fails during the copy, %s can take over without its keys%s: make a backup first",
+            plan->nodes[peer].name, plan->nodes[node].name,
+            changes_primary ? ""
+                            : ", provided that its cluster-replica-validity-factor is 0, which "
+                              "slotctl can't read");
+}
+
+void plan_add_sync(struct plan *plan, int node, int peer)
+{
+    plan_add_step(plan, PLAN_SYNC, node, peer);
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_BAR_ELECTION && plan->steps[i].node == node)
+            plan_add_step(plan, PLAN_ALLOW_ELECTION, node, PLAN_NO_NODE);
+}
+
 void plan_add_loss(struct plan *plan, const char *sentence)
 {
     size_t len = strlen(plan->losses);

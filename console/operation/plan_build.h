@@ -22,6 +22,11 @@ int plan_primary_of(const struct model *model, int index);
 /* --- steps: the returned one is valid until the next is added --- */
 
 struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int node, int peer);
+/* Adds the steps that make node a replica of peer. A Redis or Valkey node can be elected before it
+ * has synchronized if it was a replica before, or if its cluster-replica-validity-factor is 0. These
+ * steps prevent that until those of plan_add_sync have run. */
+void plan_add_replicate(struct plan *plan, const struct model *model, int node, int peer);
+void plan_add_sync(struct plan *plan, int node, int peer);
 /* Adds a step that gives a joining node a new ID, if it is empty and alone, but has been in another
  * cluster. Members of that cluster may still know the old ID. They would then learn of this cluster
  * by gossip and merge with it, and nodes that lose slots to it would delete those keys. */

@@ -144,9 +144,9 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
     plan_add_new_id(plan, rejoin->model, node);
     plan_add_step(plan, PLAN_MEET, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
-    plan_add_step(plan, PLAN_REPLICATE, node, peer);
+    plan_add_replicate(plan, rejoin->model, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
-    plan_add_step(plan, PLAN_SYNC, node, peer);
+    plan_add_sync(plan, node, peer);
     plan_note_migration(plan, rejoin->model, primary, 1);
     return true;
 }

@@ -198,7 +198,8 @@ static void plan_repair_write_summary(const struct plan *plan, struct buffer *ou
         return;
     }
     for (size_t i = 0; i < plan->step_count; i++)
-        more += plan->steps[i].kind != PLAN_AGREE && plan->steps[i].kind != PLAN_SYNC;
+        more += plan->steps[i].kind != PLAN_AGREE && plan->steps[i].kind != PLAN_SYNC &&
+                plan->steps[i].kind != PLAN_ALLOW_ELECTION;
     for (size_t i = 1; i < plan->step_count; i++)
         if (plan_repair_count_slots(&plan->steps[i]) > plan_repair_count_slots(&plan->steps[most]))
             most = i;

@@ -15,17 +15,13 @@ static void plan_repair_hand_replica(const struct repair *repair, int replica, i
     struct plan *plan = repair->plan;
     int node = plan_add_node(plan, repair->model, replica);
     int peer = plan_add_node(plan, repair->model, primary);
-    plan_add_step(plan, PLAN_REPLICATE, node, peer);
-    plan_add_step(plan, PLAN_SYNC, node, peer);
+    plan_add_replicate(plan, repair->model, node, peer);
+    plan_add_sync(plan, node, peer);
     if (repair->model->nodes[replica]->no_failover)
         plan_note(plan,
             "warning: %s will have a copy of the keys, but won't take over automatically until you "
             "turn off its cluster-replica-no-failover",
             plan->nodes[node].name);
-    else if (!model_node_is_slotd(repair->model->nodes[replica]))
-        plan_note(plan,
-            "if %s fails during the copy, %s can take over without its keys: make a backup first",
-            plan->nodes[peer].name, plan->nodes[node].name);
     struct finding_text risk = replica_json_describe(repair->model, replica, primary);
     if (risk.text[0] != '\0')
         plan_note(plan, "note: %s", risk.text);

@@ -79,6 +79,9 @@ static const struct {
         "%n reconnects with tls-cluster %v and tls-replication %v" },
     [PLAN_TLS_FINISH] = { "tls-finish", "%n refuses nodes that don't have tls-cluster %v" },
     [PLAN_LOGIN] = { "login", "%n gets the password of its primary %p (masterauth)" },
+    [PLAN_BAR_ELECTION] = { "bar-election",
+        "%n gets cluster-replica-no-failover yes until it is in sync" },
+    [PLAN_ALLOW_ELECTION] = { "allow-election", "%n gets cluster-replica-no-failover no" },
     [PLAN_SYNC] = { "sync", "wait until %n is in sync with %p" },
 };
 
@@ -158,7 +161,7 @@ void plan_write_command(const struct plan *plan, struct buffer *out)
 static bool plan_text_is_shown(enum plan_step_kind kind)
 {
     return kind != PLAN_SET_EPOCH && kind != PLAN_MEET && kind != PLAN_AGREE &&
-           kind != PLAN_WAIT_OK && kind != PLAN_SYNC;
+           kind != PLAN_WAIT_OK && kind != PLAN_SYNC && kind != PLAN_ALLOW_ELECTION;
 }
 
 /* Whether the summary is the text of the only step. */

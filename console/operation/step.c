@@ -43,6 +43,8 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_TLS_SWITCH] = step_tls,
     [PLAN_TLS_FINISH] = step_tls,
     [PLAN_LOGIN] = step_login,
+    [PLAN_BAR_ELECTION] = step_election,
+    [PLAN_ALLOW_ELECTION] = step_election,
     [PLAN_SYNC] = step_sync,
 };
 
@@ -261,6 +263,7 @@ void step_end(struct operation *operation, enum operation_outcome outcome, const
     va_start(args, format);
     text_vprint(operation->report.text, sizeof operation->report.text, format, args);
     va_end(args);
+    step_election_report(operation);
     operation->report.outcome = outcome;
     operation_file_close(operation->file, outcome, operation->report.text);
     operation->file = NULL;
@@ -323,7 +326,7 @@ static bool step_cancel(struct operation *operation)
 {
     enum plan_kind plan = operation->plan.kind;
     enum plan_step_kind next = step_current(operation)->kind;
-    if (!operation->cancelling)
+    if (!operation->cancelling || next == PLAN_BAR_ELECTION || next == PLAN_ALLOW_ELECTION)
         return false;
     if (plan == PLAN_CREATE && next != PLAN_REPLICATE && next != PLAN_WAIT_OK) {
         step_setup_undo(operation);

@@ -263,6 +263,9 @@ void step_command(struct operation *operation);
 void step_command_save(struct operation *operation);
 void step_tls(struct operation *operation);
 void step_login(struct operation *operation);
+void step_election(struct operation *operation);
+/* For an operation that is ending: warns of each replica that it has left unable to be elected. */
+void step_election_report(struct operation *operation);
 void step_sync(struct operation *operation);
 void step_config(struct operation *operation);
 void step_config_free(struct step_config *config); /* NULL is fine */

@@ -593,9 +593,9 @@ static void expect_forgotten_replica_to_be_found(bool with_primary)
     struct node *dead = cluster->nodes[0], *replica = cluster_replica_of(cluster, dead);
     const char *ids[] = { node_id(dead), node_id(replica) };
     int port = node_port(cluster->nodes[1]);
-    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
     cluster_fill(cluster, "key:", 900);
     slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
     wait_until(20000, node_in_sync(replica, dead));
     node_kill(dead);
     for (int i = 0; i < 2 * cluster->count; i++)

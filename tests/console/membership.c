@@ -1,5 +1,6 @@
 /* Nodes that join a cluster or leave it, and what they must not lose in the process. */
 #include "common/slot.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -601,4 +602,51 @@ Test(console_membership, a_key_that_reaches_the_target_during_the_prompt_stops_a
     cr_expect(
         terminal_shows(terminal, "already has keys in some"), "%s", terminal_screen(terminal));
     terminal_end(terminal);
+}
+
+/* The primary delays the full sync, and fails meanwhile. */
+Test(console_membership, a_moved_redis_replica_is_not_elected_before_it_is_in_sync, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "cluster-allow-replica-migration no\n");
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1], *replica;
+    int port = node_port(other);
+    cluster_fill(cluster, "k", 300);
+    node_expect(cluster->nodes[3], "OK", "CLUSTER REPLICATE %s", node_id(other));
+    cluster_wait_ok(cluster, 30000);
+    expect_found(port, "no-replica", "warning", "");
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 1000");
+    const char *output = scratch_path("fix.out");
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d fix no-replica --yes", port));
+    wait_until(30000, (replica = cluster_replica_of(cluster, primary)) != NULL &&
+                          cluster_sees(replica, replica, "nofailover"));
+    node_pause(primary);
+    wait_until(30000, cluster_sees(replica, primary, "fail"));
+    kill(pid, SIGINT);
+    waitpid(pid, NULL, 0);
+    cr_expect(strstr(file_read(output, NULL), "keeps cluster-replica-no-failover yes"));
+    node_resume(primary);
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    expect_found(port, "failover-disabled", "warning", node_port_text(replica));
+    cluster_wait_ok(cluster, 30000);
+    cr_expect_not(node_log_has(replica, "election"));
+    cr_expect_eq(cluster_count_wrong(cluster, "k", 300), 0);
+}
+
+Test(console_membership, a_new_redis_replica_that_may_have_any_age_is_barred_until_it_is_in_sync,
+    LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
+    struct node *node = cluster_add_node(cluster, "redis-server");
+    int port = cluster_first_port(cluster);
+    node_expect(node, "OK", "CONFIG SET cluster-replica-validity-factor 0");
+    node_expect(node, "OK", "ACL SETUSER default -config");
+    slotctl("-p %d add %s --to %d --dry-run", port, node_address(node), port);
+    cr_expect(slotctl_printed("can take over without its keys"), "%s", slotctl_output);
+    node_expect(node, "OK", "ACL SETUSER default +config");
+    cr_expect_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(node), port), 0, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("%d: done", port)), "%s", slotctl_output);
+    cr_expect_eq(node_calls(node, "config|set"), 3);
+    cr_expect_not(cluster_sees(node, node, "nofailover"));
 }
