@@ -305,6 +305,8 @@ static const struct lossy_command {
     { "EVALSHA", "cmdstat_evalsha", false, true, "after a script in a transaction" },
     { "EVAL_RO", "cmdstat_eval_ro", false, true, "after a script in a transaction" },
     { "EVALSHA_RO", "cmdstat_evalsha_ro", false, true, "after a script in a transaction" },
+    { "FCALL", "cmdstat_fcall", false, true, "after a function in a transaction" },
+    { "FCALL_RO", "cmdstat_fcall_ro", false, true, "after a function in a transaction" },
 };
 
 /* The first such command that a reply to INFO commandstats lists as executed; NULL: none. */

@@ -322,6 +322,11 @@ Test(atomic_peers, valkey_is_checked_for_each_batch, LONG_TEST)
     struct cluster *cluster = meet_changes_during_a_move("valkey", 1);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     struct node *replica = cluster_replica_of(cluster, target);
+    node_expect(source, "l", "FUNCTION LOAD %s",
+        "#!lua name=l\nredis.register_function('f', function() return 1 end)");
+    node_expect(source, "1", "FCALL f 0");
+    expect_fallback(source, target, 168, "has clients that use FCALL");
+    cluster_wait_ok(cluster, LIMIT);
     node_expect(source, "1", "EVAL %s 0", "return 1");
     expect_fallback(source, target, 167, "has clients that use EVAL");
     node_expect(source, "OK", "CONFIG RESETSTAT");
