@@ -197,6 +197,13 @@ struct move_count {
     void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
 };
 
+/* See step_move_msetex.c. */
+struct move_msetex {
+    bool is_watched; /* the source is Valkey, and nothing has been reported yet */
+    int64_t calls;   /* when the step began */
+    int64_t poll_at; /* client_now() from which the source may be asked again */
+};
+
 /* Where a batch has failed, if it has. After the last two, the step continues with MIGRATE. */
 enum atomic_failure { ATOMIC_AT_SOURCE, ATOMIC_AT_TARGET, ATOMIC_NOT_BEGUN, ATOMIC_UNSAFE };
 
@@ -248,6 +255,7 @@ struct step_move {
     struct move_replicas replicas;
     struct move_crossing crossing;
     struct move_count count;
+    struct move_msetex msetex;
     struct move_atomic atomic;
     struct move_roles roles;
     struct move_last last;
@@ -454,8 +462,19 @@ bool step_count_ask_evictions(struct operation *part, void (*next)(struct operat
 /* Sets whole->restarted if keys move from or to the node, and it has another run ID than in the
  * plan. */
 void step_count_check_run_id(struct operation *operation, int node, struct bytes run_id);
+/* Saves a loss for later runs of check. Returns whether it could. */
+bool step_count_save_loss(struct operation *operation, bool is_certain, const char *text);
 /* Leaves keys that weren't compared to move_recount.h. May be called twice. */
 void step_count_free(struct move_count *count);
+
+/* --- step_move_msetex.c: `info` is the source's INFO with commandstats, followed by a NUL byte --- */
+
+/* Makes the step fail if the source is Valkey and has run MSETEX. Also needs the server section. */
+void step_msetex_begin(struct operation *operation, struct bytes info);
+/* Makes it fail if that source has run MSETEX since, and reports the possible loss. */
+void step_msetex_compare(struct operation *operation, struct bytes info);
+/* Requests such a comparison on the slot's connection, unless the last one is recent. */
+void step_msetex_poll(struct moving_slot *slot);
 
 /* --- step_move_batch.c --- */
 

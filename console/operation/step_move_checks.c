@@ -330,10 +330,14 @@ static void step_check_on_writes(
 {
     struct bytes info;
     const struct lossy_command *command;
-    if (error != NULL || !reply_text(reply, &info))
+    bool is_known = error == NULL && reply_text(reply, &info);
+    if (is_known)
+        step_msetex_compare(operation, info);
+    if (!is_known)
         step_check_refuse(operation, node, "didn't answer INFO commandstats: %.150s",
             error != NULL ? error : "unexpected reply");
-    else if ((command = step_check_find_lossy(operation, info)) != NULL)
+    else if (!operation->move->failing &&
+             (command = step_check_find_lossy(operation, info)) != NULL)
         step_check_refuse(operation, node,
             "has clients that use %s, and an atomic migration can lose writes %s", command->name,
             command->writes);
@@ -355,7 +359,9 @@ static void step_check_on_moved(
     struct bytes info;
     bool is_known = error == NULL && reply_text(reply, &info);
     const struct lossy_command *command = is_known ? step_check_find_lossy(operation, info) : NULL;
-    if (command != NULL || !is_known) {
+    if (is_known)
+        step_msetex_compare(operation, info);
+    if (!move->count.are_lost && (command != NULL || !is_known)) {
         text_print(move->failure, sizeof move->failure,
             "%s may have lost writes: an atomic migration can lose those made %s, and %s %s",
             format_slots(&move->atomic.moved).text,
@@ -364,6 +370,8 @@ static void step_check_on_moved(
                      : "didn't report afterwards whether it had received any");
         move->failing = move->count.are_lost = true;
         move->failed_at = node;
+        if (is_known)
+            step_count_save_loss(operation, false, move->failure);
     }
     step_atomic_leave_batch(operation);
 }

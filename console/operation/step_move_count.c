@@ -116,7 +116,7 @@ void step_count_fail(struct step_move *move, const char *text)
     move->failed_at = move->target;
 }
 
-static bool step_count_save_loss(struct operation *operation, bool is_certain, const char *text)
+bool step_count_save_loss(struct operation *operation, bool is_certain, const char *text)
 {
     return last_seen_save_move_loss(operation->options.model,
         &operation->move->count.record.ids[MOVE_SOURCE], is_certain, text);
@@ -217,6 +217,10 @@ static void step_count_on_info(
     step_count_check_run_id(operation, node, bytes_of(stats->run_id));
     if (!count->begun) /* otherwise all slots have moved */
         step_roles_check_run_id(operation, node, bytes_of(stats->run_id));
+    if (is_known && stats == &count->record.before[MOVE_SOURCE])
+        step_msetex_begin(operation, info);
+    else if (is_known && end == MOVE_SOURCE)
+        step_msetex_compare(operation, info);
     if (stats == &count->record.before[end]) {
         count->evictions_pending |= is_known && end == MOVE_TARGET;
         move_record_save_header(count->file, &count->record);
@@ -226,13 +230,13 @@ static void step_count_on_info(
 }
 
 /* `after`: keys have moved. Then the source matters only if keys are missing, or if it may have
- * evicted some, or lost some in a restart. */
+ * evicted some, lost some in a restart, or received MSETEX. */
 static void step_count_ask_info(struct operation *operation, bool after)
 {
     struct step_move *move = operation->move;
     struct move_stats *stats = after ? move->count.now : move->count.record.before;
     const struct model_node *source = step_node_in_model(operation, move->source);
-    bool needs_source = !after || move->count.shortfall.keys > 0 ||
+    bool needs_source = !after || move->count.shortfall.keys > 0 || move->msetex.is_watched ||
                         operation->plan.nodes[move->source].lacks_aof ||
                         (source != NULL && source->figures.memory_max > 0);
     unsigned asked = needs_source ? 2 : 1;
@@ -374,7 +378,7 @@ static void step_count_ask(struct operation *operation)
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
-    if (!count->has_keys || count->done)
+    if ((!count->has_keys && !operation->move->msetex.is_watched) || count->done)
         return true;
     if (!count->begun) {
         count->begun = true;

@@ -534,6 +534,7 @@ static void step_slot_fetch_keys(struct moving_slot *slot)
     char count[16];
     if (step_move_wait_if_paused(slot, step_slot_fetch_keys))
         return;
+    step_msetex_poll(slot);
     slot->wanted = step_batch_count_keys(slot);
     snprintf(count, sizeof count, "%u", slot->wanted);
     step_move_slot_select(slot, slot->operation->move->source);

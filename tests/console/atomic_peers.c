@@ -305,8 +305,18 @@ static struct cluster *meet_changes_during_a_move(const char *peer, int replicas
     node_expect(source, "1", "MSETEX 1 {b} value");
     release_job(source);
     expect_held_reshard_fails(pid, "slots 100-163 may have lost writes");
+    expect_found(node_port(source), "keys-lost", "warning", "MSETEX");
+    slotctl("-p %d check --dismiss", node_port(source));
     cluster_wait_ok(cluster, LIMIT);
-    expect_fallback(source, target, 164, "has clients that use MSETEX");
+    if (strcmp(peer, "valkey") == 0)
+        cr_expect(slotctl("-p %d reshard --to %d --yes --range 164", node_port(source),
+                      node_port(target)) == 1 &&
+                      !slotctl_printed("keys with MIGRATE") &&
+                      slotctl_printed("doesn't redirect") &&
+                      cluster_owner_of_slot(cluster, 164) == source,
+            "%s", slotctl_output);
+    else
+        expect_fallback(source, target, 164, "has clients that use MSETEX");
     node_expect(source, "OK", "CONFIG RESETSTAT");
 
     fail_to_save(target);

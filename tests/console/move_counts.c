@@ -464,3 +464,16 @@ Test(move_counts, keys_with_the_latest_possible_expiry_arrive, LONG_TEST)
     node_expect(target, "-1", "PTTL {06S}29");
     cr_expect_geq(node_integer(target, "PEXPIRETIME {06S}0"), INT64_MAX - 86400000);
 }
+
+Test(move_counts, msetex_on_a_valkey_source_is_reported, LONG_TEST)
+{
+    setenv("SLOTCTL_MOVE_METHOD", "keys", 1);
+    last_slot = 5000;
+    suspend_move(start_cluster(node_find_peer("valkey")));
+    node_expect(source, "1", "MSETEX 1 {06S}late value");
+    finish_move();
+    cr_expect(slotctl_printed("may have lost writes") && !slotctl_printed("0-5000 may"), "%s",
+        slotctl_output);
+    cr_expect(slotctl_finds(scratch_printf("-p %d", port), "keys-lost", "warning", "MSETEX"), "%s",
+        slotctl_output);
+}
