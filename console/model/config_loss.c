@@ -100,9 +100,9 @@ static struct finding_text config_loss_describe_election(
             strcmp(directive, "cluster-node-timeout") == 0 ||
             bytes_start_with(bytes_of(directive), BYTES("repl-ping-")) ||
             (strstr(directive, "-no-failover") != NULL && strcasecmp(value, "no") == 0);
-        if (may_permit && recovery_find(model, primary, i).copy != RECOVERY_FULL_COPY)
+        if (may_permit && recovery_find(model, primary, i).needs_consent)
             text_print(text.text, sizeof text.text,
-                "%s may then be elected, although it lacks some of its primary's writes; "
+                "%s may then be elected, although it lacks some of its shard's writes; "
                 "see slotctl check",
                 finding_node_name(model, i).text);
     }

@@ -171,6 +171,15 @@ bool guard_check_other_members(
            (guard_check_save(model, primary, error) && guard_check_skipped(model, replica, error));
 }
 
+/* Between two replication histories, only the user can tell which is the right one. */
+static bool guard_is_open_choice(
+    const struct model *model, int primary, const struct recovery *chosen, int best)
+{
+    return recovery_has_diverged(model, primary, chosen->replica, best) ||
+           (chosen->copy == RECOVERY_FULL_COPY &&
+               recovery_has_diverged(model, primary, best, chosen->replica));
+}
+
 /* Without its primary, a replica takes over with what it has. */
 bool guard_check_take_over(
     const struct model *model, const struct guard_request *request, struct error *error)
@@ -208,6 +217,7 @@ bool guard_check_take_over(
         return false;
     /* A full copy of a primary that has lost its keys is worth less than any older one. */
     if (best.replica != MODEL_NOBODY &&
+        !guard_is_open_choice(model, primary, &recovery, best.replica) &&
         (!recovery_is_last_copy(model, request->node) ||
             recovery_is_last_copy(model, best.replica)) &&
         recovery_has_more(model, primary, best.replica, request->node))

@@ -74,6 +74,11 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
                    ? model->nodes[primary]
                    : node;
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
+    /* If the primary was never seen, nothing suggests that clients have deleted these keys. */
+    if (best.diverged != NULL &&
+        best.diverged->figures.keys > model->nodes[best.replica]->figures.keys &&
+        recovery_last_known(model->nodes[primary]).replid[0] == '\0')
+        return best.diverged == node ? model->nodes[primary] : node;
     bool is_latest = best.copy == RECOVERY_FULL_COPY ||
                      (best.copy == RECOVERY_OLD_COPY &&
                          node->figures.offset >= recovery_last_known(model->nodes[primary]).offset);

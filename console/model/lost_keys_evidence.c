@@ -39,11 +39,15 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
                    recovery_count_rolled_back(seen, node) > 0 &&
                    !(seen->is_replica && (recovery_may_be_control(bytes) || seen->expires > 0));
     *loss = lost_keys_event(&node->id, wall, certain);
-    text_print(loss->text, sizeof loss->text,
-        "shard %s %s lost at least %s of writes: %s was restarted with an older %s file",
+    text_print(loss->text, sizeof loss->text, "shard %s %s lost at least %s of writes: %s %s",
         model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
         finding_node_name(model, primary).text,
-        recovery_count_beyond_aof(node, seen->replid, seen->offset) > 0 ? "append-only" : "RDB");
+        recovery_count_beyond_aof(node, seen->replid, seen->offset) > 0
+            ? "was restarted with an older append-only file"
+        : node->figures.backlog_start > 0 &&
+                node->figures.backlog_start < node->figures.second_offset
+            ? "has older data after a failover or a restart"
+            : "was restarted with an older RDB file");
     return true;
 }
 

@@ -10,8 +10,10 @@ static bool majority_loses_keys(const struct model *model, int primary, int repl
     struct recovery recovery = recovery_find(model, primary, replica);
     if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
         return !model_node_is_slotd(model->nodes[replica]) &&
-               (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
-    return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.drops_keys;
+               (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more ||
+                   recovery.diverged != NULL);
+    return recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.drops_keys ||
+           recovery.diverged != NULL;
 }
 
 /* Which replicas count as candidates. Each choice excludes more than the one before. */
@@ -87,10 +89,11 @@ bool majority_advise(
     if (other >= risk->count)
         return false;
     struct recovery recovery = { .replica = risk->replicas[other], .copy = RECOVERY_OLD_COPY };
+    recovery.diverged = recovery_find(model, risk->primaries[other], recovery.replica).diverged;
     struct finding_text name = finding_node_name(model, risk->primaries[other]);
     struct error reason;
     error_set(&reason,
-        "once a majority of primaries can vote, %s may be elected in place of %s, and keys would "
+        "once a majority of primaries can vote, %s may be elected in place of %s, and keys could "
         "be lost (%s)",
         finding_node_name(model, recovery.replica).text, name.text,
         recovery_describe_copy(model, risk->primaries[other], &recovery).text);
@@ -142,7 +145,10 @@ static bool majority_find_election(
     *recovery = recovery_find(model, primary, replica);
     bool has_no_other_copy = recovery->has_ended && recovery->other_count == 0 &&
                              recovery_disk_of(node) == RECOVERY_DISK_EMPTY;
-    return recovery->copy != RECOVERY_FULL_COPY && !has_no_other_copy;
+    int64_t keys = model->nodes[replica]->figures.keys;
+    bool lacks_most = (recovery->diverged != NULL && 2 * keys < recovery->diverged->figures.keys) ||
+                      (recovery->lost_has_more && keys == 0);
+    return (recovery->copy != RECOVERY_FULL_COPY || lacks_most) && !has_no_other_copy;
 }
 
 bool majority_elects_outdated(const struct model *model, int primary)
@@ -157,8 +163,10 @@ struct recovery_backup majority_advise_on_election(const struct model *model, in
     if (!majority_find_election(model, primary, &recovery))
         return advice;
     text_print(advice.text, sizeof advice.text,
-        "an outdated replica may be elected at any moment (%s). %s%s. If keys are missing "
+        "%s may be elected at any moment (%s). %s%s. If keys are missing "
         "afterwards, slotctl restore FILE --missing adds them from the copies",
+        recovery.copy == RECOVERY_FULL_COPY ? "a replica with far fewer keys than its sibling"
+                                            : "an outdated replica",
         recovery_describe_copy(model, primary, &recovery).text,
         majority_should_stop_election(model, &recovery)
             ? "To prevent that, run CONFIG SET cluster-replica-no-failover yes on the shard's "

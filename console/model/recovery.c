@@ -167,8 +167,16 @@ bool recovery_was_incomplete(
 {
     struct model_figures its = { .keys = primary->keys, .offset = primary->offset },
                          own = { .keys = replica->keys, .offset = replica->offset };
+    bool may_be_flushed = own.keys == 0 && own.offset > its.offset &&
+                          !recovery_may_be_control(own.offset - its.offset);
     return primary->replid[0] != '\0' && strcmp(primary->replid, replica->replid) == 0 &&
-           model_missing_between(&its, &own) > primary->keys / 20;
+           !may_be_flushed && model_missing_between(&its, &own) > primary->keys / 20;
+}
+
+bool recovery_may_be_pings(int64_t bytes)
+{
+    enum { PINGS_MAX = 100 };
+    return bytes % RECOVERY_PING_BYTES == 0 && bytes / RECOVERY_PING_BYTES <= PINGS_MAX;
 }
 
 /* If the process that was seen never saved, the RDB file has that process's master_replid2. PINGs
@@ -176,17 +184,13 @@ bool recovery_was_incomplete(
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    enum { PINGS_MAX = 100 }; /* during a save */
     const struct model_figures *figures = &node->figures;
     if (figures->second_offset <= 0 || seen->unsaved_changes <= 0 ||
         (strcmp(figures->replid2, seen->replid) != 0 &&
             strcmp(figures->replid2, seen->replid2) != 0))
         return 0;
     int64_t bytes = seen->offset + 1 - figures->second_offset;
-    return bytes > 0 &&
-                   (bytes % RECOVERY_PING_BYTES != 0 || bytes / RECOVERY_PING_BYTES > PINGS_MAX)
-               ? bytes
-               : 0;
+    return bytes > 0 && !recovery_may_be_pings(bytes) ? bytes : 0;
 }
 
 bool recovery_may_be_control(int64_t bytes)
@@ -240,7 +244,11 @@ static bool recovery_is_behind(
         return true;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
-        if (other->shard == replica->shard && recovery_has_followed(other, replica) &&
+        bool has_loaded_it =
+            other->figures.loaded_replid[0] != '\0' &&
+            strcmp(recovery_history_of(&other->figures), replica->figures.replid) == 0;
+        if (other->shard == replica->shard &&
+            (recovery_has_followed(other, replica) || has_loaded_it) &&
             recovery_last_known(other).offset > replica->figures.offset)
             return true;
     }
@@ -328,10 +336,46 @@ int64_t recovery_count_strays(const struct model *model, int replica)
 
 /* --- what to do --- */
 
-/* A node that has loaded its append-only file has a new replication ID. */
+const char *recovery_history_of(const struct model_figures *figures)
+{
+    return figures->loaded_replid[0] != '\0' && figures->offset == figures->loaded_offset
+               ? figures->loaded_replid
+               : figures->replid;
+}
+
 static bool recovery_has_same_history(const struct model_node *a, const struct model_node *b)
 {
-    return strcmp(a->figures.replid, b->figures.replid) == 0;
+    return strcmp(a->figures.replid, b->figures.replid) == 0 ||
+           strcmp(recovery_history_of(&a->figures), recovery_history_of(&b->figures)) == 0;
+}
+
+/* Whether `b` has the history of `a`, or has left it after the last write that `a` has. */
+static bool recovery_continues(const struct model_node *b, const struct model_node *a)
+{
+    return recovery_has_same_history(a, b) ||
+           (strcmp(recovery_history_of(&a->figures), b->figures.replid2) == 0 &&
+               a->figures.offset < b->figures.second_offset);
+}
+
+bool recovery_has_diverged(const struct model *model, int primary, int a, int b)
+{
+    const struct model_node *first = model->nodes[a], *second = model->nodes[b];
+    return model_node_is_lost(model->nodes[primary]) && !model_node_is_lost(first) &&
+           finding_has_figures(first) && !first->figures.loading && first->figures.keys > 0 &&
+           !model_has_other_data(model, first) && second->figures_at != 0 &&
+           !recovery_continues(second, first);
+}
+
+/* Whether replica `a` has diverged with more keys, while `b` is empty, or appears to have received
+ * only PINGs since it left the history of `a`. */
+static bool recovery_supersedes(const struct model *model, int primary, int a, int b)
+{
+    const struct model_figures *first = &model->nodes[a]->figures,
+                               *second = &model->nodes[b]->figures;
+    int64_t own = second->offset + 1 - second->second_offset;
+    return recovery_has_diverged(model, primary, a, b) && first->keys > second->keys &&
+           (second->keys == 0 ||
+               (strcmp(first->replid, second->replid2) == 0 && recovery_may_be_pings(own)));
 }
 
 bool recovery_has_more(const struct model *model, int primary, int a, int b)
@@ -342,13 +386,18 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
     if (model_has_more_keys_at_same_offset(first, second) ||
         model_has_more_keys_at_same_offset(second, first))
         return model_has_more_keys_at_same_offset(first, second);
+    if (recovery_supersedes(model, primary, a, b) || recovery_supersedes(model, primary, b, a))
+        return recovery_supersedes(model, primary, a, b);
     if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
         return copy > other;
     if (replica_json_of(model, first) == REPLICA_JSON_LACKS &&
         replica_json_of(model, second) != REPLICA_JSON_LACKS)
         return false;
-    return recovery_has_same_history(first, second) ? first->figures.offset > second->figures.offset
-                                                    : first->figures.keys > second->figures.keys;
+    if (recovery_has_same_history(first, second))
+        return first->figures.offset > second->figures.offset;
+    if (recovery_continues(first, second) || recovery_continues(second, first))
+        return recovery_continues(first, second);
+    return first->figures.keys > second->figures.keys;
 }
 
 /* Whether replica a is preferable if it has no less data than b. */
@@ -372,6 +421,31 @@ static int recovery_best_replica(
                     !recovery_has_more(model, primary, best, replicas[r]))))
             best = replicas[r];
     return best;
+}
+
+static const struct model_node *recovery_find_diverged(
+    const struct model *model, int primary, int replica, const int *replicas, unsigned count)
+{
+    const struct model_node *found = NULL;
+    for (unsigned r = 0; r < count; r++)
+        if (recovery_has_diverged(model, primary, replicas[r], replica) &&
+            (found == NULL || model->nodes[replicas[r]]->figures.keys > found->figures.keys))
+            found = model->nodes[replicas[r]];
+    return found;
+}
+
+/* Whether a node that is down was seen as a last copy, or with far more keys than the replica, in a
+ * history that the replica doesn't continue. */
+static bool recovery_had_diverged(
+    const struct model *model, const struct model_node *lost, const struct model_node *replica)
+{
+    struct model_last_seen known = recovery_last_known(lost);
+    const struct model_figures *own = &replica->figures;
+    bool is_continued =
+        strcmp(known.replid, own->replid) == 0 ||
+        (strcmp(known.replid, own->replid2) == 0 && known.offset < own->second_offset);
+    return !is_continued && ((lost->last_seen.is_split && lost->last_seen.is_replica) ||
+                                recovery_lacks_most(model, lost, own->keys));
 }
 
 static bool recovery_is_rival(const struct model *model, int primary, int other, int replica)
@@ -496,6 +570,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.replica != MODEL_NOBODY) {
         const struct model_node *successor = model->nodes[recovery.replica];
         recovery.copy = recovery_copy_of(model, node, successor);
+        recovery.diverged = recovery_find_diverged(model, primary, replica, replicas, count);
         recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
                                          recovery_is_disconnected_early(model, node, successor);
         recovery.file_may_be_newer =
@@ -534,6 +609,13 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
+    for (unsigned r = 0;
+         r < lost_count && recovery.copy == RECOVERY_FULL_COPY && model_node_is_lost(node); r++) {
+        if (recovery_had_diverged(model, model->nodes[lost[r]], model->nodes[replica])) {
+            recovery.lost_has_more = true;
+            recovery.lost_replica = lost[r];
+        }
+    }
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
     recovery.can_be_elected = recovery.has_votes && recovery.copy != RECOVERY_NO_COPY &&
                               !recovery_refuses_force(model->nodes[recovery.replica]);
@@ -545,7 +627,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.undoes_writes = recovery.replica != MODEL_NOBODY && node->figures.keys > 0 &&
                              recovery_is_last_copy(model, recovery.replica);
     recovery.needs_consent =
-        recovery.undoes_writes ||
+        recovery.undoes_writes || recovery.diverged != NULL ||
+        (recovery.lost_has_more && model_node_is_lost(node)) ||
         (recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&
             (model_node_is_lost(node) || !recovery_is_last_copy(model, recovery.replica)));
     return recovery;

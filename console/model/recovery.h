@@ -50,8 +50,10 @@ struct recovery {
     int replica; /* the one to take over; MODEL_NOBODY: none answers */
     /* Of recovery_list_lost(), the node that may have the most data; or MODEL_NOBODY. */
     int lost_replica;
-    /* It may have keys that `replica` lacks: `replica` has no full copy. */
+    /* It may have keys that `replica` lacks: `replica` has no full copy, or has another history. */
     bool lost_has_more;
+    /* The largest sibling that has diverged from `replica` (recovery_has_diverged); or NULL. */
+    const struct model_node *diverged;
     /* All nodes besides the primary that may have keys that would be lost: replicas that answer,
      * those that have left the shard, and recovery_list_lost(). */
     struct recovery_holder others[RECOVERY_OTHERS_MAX];
@@ -115,10 +117,18 @@ int64_t recovery_count_rolled_back(
 /* The same for the append-only file that slotd has loaded, and a position in the stream. */
 int64_t recovery_count_beyond_aof(
     const struct model_node *node, const char *replid, int64_t offset);
+/* Whether the PINGs of a few idle minutes can have this length. */
+bool recovery_may_be_pings(int64_t bytes);
 /* Whether PINGs, and the requests of a few WAITs after the last write, can have this length. */
 bool recovery_may_be_control(int64_t bytes);
 /* Whether a connected replica lags by more than the time between the two polls explains. */
 bool recovery_is_far_behind(const struct model_node *primary, const struct model_node *replica);
+/* The replication ID that the node's offset belongs to. A node gets a new ID when it loads its
+ * append-only file, and only slotd still reports the old one. */
+const char *recovery_history_of(const struct model_figures *figures);
+/* Whether the primary is lost, and replica `a` has keys from a replication history that its sibling
+ * `b` isn't known to continue. Then `b` may have copied a primary that had restarted without them. */
+bool recovery_has_diverged(const struct model *model, int primary, int a, int b);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
  * equal, unless one has skipped writes. Newer writes don't make up for missing JSON documents. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);

@@ -136,7 +136,8 @@ struct recovery_backup recovery_backup_describe_all(
     struct recovery_backup backup =
         recovery_backup_describe(model, holders, count + recovery->other_count);
     size_t len = strlen(backup.text);
-    if (len > 0 && recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_FULL)
+    if (len > 0 && (recovery->diverged != NULL || (recovery->copy == RECOVERY_OLD_COPY &&
+                                                      recovery->disk != RECOVERY_DISK_FULL)))
         text_print(backup.text + len, sizeof backup.text - len,
             " (if a copy has newer values, use --replace, which undoes later changes)");
     return backup;

@@ -50,15 +50,12 @@ static bool recovery_was_restarted(
  * have been disabled since. Only slotd still reports it then. */
 bool recovery_started_empty(const struct model_node *node)
 {
-    enum { PINGS_MAX = 100 }; /* in an append-only file without writes */
     const struct model_figures *figures = &node->figures;
     enum model_saving saving = model_node_saving(node);
-    bool has_only_pings = figures->loaded_offset % RECOVERY_PING_BYTES == 0 &&
-                          figures->loaded_offset / RECOVERY_PING_BYTES <= PINGS_MAX;
     if (figures->loaded_keys != 0)
         return false;
     if (figures->loaded_nothing && !figures->loading)
-        return figures->loaded_offset <= 0 || has_only_pings;
+        return figures->loaded_offset <= 0 || recovery_may_be_pings(figures->loaded_offset);
     return figures->loaded_offset <= 0 &&
            (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
 }
@@ -103,10 +100,7 @@ static bool recovery_has_gone_back(
 bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica)
 {
     const struct model_figures *its = &primary->figures, *own = &replica->figures;
-    const char *history = own->offset == own->loaded_offset && own->loaded_replid[0] != '\0'
-                              ? own->loaded_replid
-                              : own->replid;
-    return own->offset > 0 && strcmp(its->loaded_replid, history) == 0 &&
+    return own->offset > 0 && strcmp(its->loaded_replid, recovery_history_of(own)) == 0 &&
            its->loaded_offset >= own->offset && !recovery_has_gone_back(primary, replica);
 }
 

@@ -152,6 +152,11 @@ struct finding_text recovery_describe_copy(
     if (model_node_has_skipped_writes(replica))
         len += text_print(text.text + len, sizeof text.text - len,
             " (it has rejected a replicated command, so some values may be outdated)");
+    if (recovery->diverged != NULL)
+        len += text_print(text.text + len, sizeof text.text - len,
+            ", while replica %s has %s from another replication history",
+            finding_node_name(model, model_find_id(model, &recovery->diverged->id)).text,
+            format_keys(&all, recovery->diverged->figures.keys));
     int unread = recovery_find_unread_replica(model, recovery);
     if (unread != MODEL_NOBODY)
         len += text_print(text.text + len, sizeof text.text - len,
@@ -195,6 +200,8 @@ struct finding_text recovery_describe_loss(
     text_print(loss, sizeof loss,
         recovery->undoes_writes
             ? "all writes that %s has accepted since the replica was last connected are lost"
+        : recovery->copy != RECOVERY_NO_COPY && recovery->diverged != NULL
+            ? "any keys and newer values that only that replica or %s has are lost"
             : losses[recovery->copy],
         name.text);
     int rival = majority_find_cut_off_replica(model, primary);
@@ -690,7 +697,10 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     size -= len;
     if (recovery->copy == RECOVERY_NO_COPY)
         recovery_advise_start(model, primary, recovery, text, size);
-    else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)
+    else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL &&
+             (recovery->copy != RECOVERY_FULL_COPY ||
+                 model->nodes[recovery->replica]->figures.keys == 0 ||
+                 model->nodes[recovery->lost_replica]->last_seen.is_split))
         text_print(text, size,
             "%s: this replica may have more keys than %s. After that, run slotctl check again",
             recovery_describe_start(model, recovery->lost_replica).text,

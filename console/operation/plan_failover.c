@@ -89,6 +89,9 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
     };
     if (!recovery->is_harmless)
         plan_add_loss(plan, losses[recovery->undoes_writes ? RECOVERY_OLD_COPY : recovery->copy]);
+    if (recovery->diverged != NULL)
+        plan_add_loss(
+            plan, "Another replica may have other keys or newer values, and will delete them.");
     if (recovery->lost_has_more)
         plan_add_loss(plan, "A replica that is down may have more keys.");
     if (recovery->drops_keys)

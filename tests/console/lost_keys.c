@@ -10,10 +10,11 @@ TestSuite(lost_keys, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 static struct cluster *cluster;
 static struct node *primary, *replica;
 
-static void start_with_keys(int keys)
+static void start_with_keys(int keys, int replicas)
 {
     setenv("SERVER", "redis-server", 1);
-    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    cluster = cluster_start(1, replicas,
+        "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 3600\n");
     primary = cluster->nodes[0];
     replica = cluster->nodes[1];
     cluster_fill(cluster, "old", keys);
@@ -53,7 +54,7 @@ static void expect_loss(const char *text)
 
 static void split(int old_keys, int new_keys)
 {
-    start_with_keys(old_keys);
+    start_with_keys(old_keys, 1);
     expect_loss(NULL);
     restart_primary();
     cluster_fill(cluster, "new", new_keys);
@@ -97,7 +98,7 @@ Test(lost_keys, new_keys_from_a_file_do_not_hide_the_loss_of_the_last_copy, LONG
 
 Test(lost_keys, keys_that_the_last_copy_lacks_are_reported_at_once, LONG_TEST)
 {
-    start_with_keys(900);
+    start_with_keys(900, 1);
     cluster_fill(cluster, "later", 300);
     expect_loss(NULL);
     restart_primary();
@@ -109,7 +110,7 @@ Test(lost_keys, keys_that_the_last_copy_lacks_are_reported_at_once, LONG_TEST)
 
 Test(lost_keys, a_former_primary_that_has_never_connected_can_have_the_last_copy, LONG_TEST)
 {
-    start_with_keys(900);
+    start_with_keys(900, 1);
     synchronize();
     struct node *former = primary;
     node_expect(former, "OK", "CONFIG SET masteruser nobody masterauth wrong");
@@ -130,7 +131,7 @@ Test(lost_keys, a_former_primary_that_has_never_connected_can_have_the_last_copy
 
 Test(lost_keys, keys_that_were_seen_only_on_a_restarted_replica_are_missed, LONG_TEST)
 {
-    start_with_keys(900);
+    start_with_keys(900, 1);
     node_expect(replica, "OK", "SAVE");
     node_kill(primary);
     node_kill(replica);
@@ -140,3 +141,99 @@ Test(lost_keys, keys_that_were_seen_only_on_a_restarted_replica_are_missed, LONG
     synchronize();
     expect_loss("has lost 900 of 900 keys");
 }
+
+/* Leaves a dead primary, the last copy, and a sibling that has copied the restarted primary. slotctl
+ * hasn't run yet. Returns the sibling's port. */
+static int lose_refilled_primary(int new_keys)
+{
+    start_with_keys(300, 2);
+    restart_primary();
+    cluster_fill(cluster, "new", new_keys);
+    struct node *sibling = cluster->nodes[2];
+    wait_until(20000, node_in_sync(sibling, primary));
+    node_kill(primary);
+    return node_port(sibling);
+}
+
+Test(lost_keys, an_empty_sibling_does_not_replace_the_last_copy, LONG_TEST)
+{
+    int port = lose_refilled_primary(0);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d failover %d --takeover --accept-loss --dry-run", port, port), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --yes config set cluster-replica-validity-factor 0 --at %d", port,
+                  port) == 1 &&
+                  slotctl_printed("may then be elected"),
+        "%s", slotctl_output);
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    cr_assert_eq(
+        slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
+    node_restart(replica);
+    slotctl("-p %d --yes fix slots-not-served --accept-loss 0-16383", port);
+    cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
+    node_expect(replica, "300", "DBSIZE");
+}
+
+Test(lost_keys, a_sibling_with_more_new_keys_needs_consent_too, LONG_TEST)
+{
+    int port = lose_refilled_primary(400);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
+}
+
+Test(lost_keys, a_sibling_that_has_continued_from_an_old_file_is_not_preferred, LONG_TEST)
+{
+    start_with_keys(100, 2);
+    struct node *ahead = cluster->nodes[2];
+    node_expect(primary, "OK", "SAVE");
+    cluster_fill(cluster, "more", 200);
+    wait_until(20000, node_in_sync(ahead, primary));
+    node_expect(ahead, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    restart_primary();
+    synchronize();
+    cr_assert_eq(node_info_number(primary, "sync_full"), 0);
+    node_kill(primary);
+    slotctl("-p %d --yes fix slots-not-served --accept-loss 0-16383", node_port(ahead));
+    cr_expect(node_has_role(ahead, "master"), "%s", slotctl_output);
+}
+
+Test(lost_keys, a_smaller_sibling_replaces_the_last_copy_only_with_consent, LONG_TEST)
+{
+    int port = lose_refilled_primary(9);
+    const char *failover = scratch_printf("-p %d --yes failover --takeover", port);
+    cr_assert(slotctl("%s %d", failover, port) == 1 && slotctl_printed("has 300 keys from another"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s %d --accept-loss --dry-run", failover, node_port(replica)), 0, "%s",
+        slotctl_output);
+    cr_assert_eq(slotctl("%s %d --accept-loss", failover, port), 0, "%s", slotctl_output);
+    primary = cluster->nodes[2];
+    synchronize();
+    expect_loss("of 300 keys");
+}
+
+static void the_newer_of_two_restarted_replicas_can_take_over(void)
+{
+    cluster = cluster_start(1, 2, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *older = cluster->nodes[1], *newer = cluster->nodes[2];
+    primary = cluster->nodes[0];
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(older, primary));
+    node_wait_aof_rewrite(older);
+    node_stop(older);
+    node_expect(primary, "1", "DEL k0");
+    wait_until(20000, node_in_sync(newer, primary));
+    node_wait_aof_rewrite(newer);
+    node_stop(newer);
+    node_kill(primary);
+    node_restart(older);
+    node_restart(newer);
+    const char *failover =
+        scratch_printf("-p %d failover --takeover --accept-loss --dry-run", node_port(newer));
+    cr_expect_eq(slotctl("%s %d", failover, node_port(newer)), 0, "%s", slotctl_output);
+    bool knows_order = node_info(older, "loaded_replid") != NULL;
+    cr_expect_eq(slotctl("%s %d", failover, node_port(older)), knows_order, "%s", slotctl_output);
+}
+
+TEST_BOTH(lost_keys, the_newer_of_two_restarted_replicas_can_take_over, LONG_TEST)

@@ -305,8 +305,9 @@ Test(console_guard, a_restarted_replica_is_preferred_to_an_outdated_one)
         cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
         cr_expect_eq(strstr(advice, "run SAVE on 7005") == NULL, from_rdb, "%s", advice);
         cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).other_count == 0, from_rdb);
-        outage_expect_guard(
-            model, (struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, "choose 7004");
+        cr_expect(recovery_find(model, primary, fake_cluster_find(model, 7005)).needs_consent);
+        outage_expect_guard(model, (struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 },
+            from_rdb ? "choose 7004" : NULL);
         outage_expect_guard(model, (struct guard_request){ GUARD_TAKE_OVER, 7004, 7001 }, NULL);
     }
 }
