@@ -105,6 +105,8 @@ static const char *const info_texts[] = {
     "aof_last_write_status",
     "aof_enabled",
     "aof_base_size",
+    "aof_current_size",
+    "total_net_input_bytes",
     "aof_rewrite_in_progress",
     "aof_rewrite_scheduled",
     "aof_last_bgrewrite_status",
@@ -276,11 +278,14 @@ static void build_read_aof(struct bytes info, struct model_figures *figures)
     bool is_pending = reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
                       reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
     bool is_first = figures->aof == MODEL_AOF_OFF || figures->aof == MODEL_AOF_INCOMPLETE;
+    figures->has_no_aof_base = reply_field_number(info, "aof_base_size", -1) == 0;
+    figures->has_small_aof = reply_field_number(info, "aof_current_size", 0) / 2 <
+                             reply_field_number(info, "total_net_input_bytes", 0);
     if (enabled <= 0)
         figures->aof = enabled == 0 ? MODEL_AOF_OFF : MODEL_AOF_UNKNOWN;
     else if (is_first && (is_pending || figures->rewrite_failed))
         figures->aof = MODEL_AOF_INCOMPLETE;
-    else if (is_pending && reply_field_number(info, "aof_base_size", -1) == 0)
+    else if (is_pending && figures->has_no_aof_base)
         figures->aof = MODEL_AOF_UNCERTAIN;
     else
         figures->aof = MODEL_AOF_COMPLETE;

@@ -387,9 +387,13 @@ static void findings_find_no_snapshot(
             node->figures.keys <= 0 || node->figures.loading || !recovery_awaits_first_save(node) ||
             findings_has_holder(model, i))
             continue;
+        bool skips_save = strstr(node->settings.values[SETTING_ON_SIGTERM], "nosave") != NULL;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s could lose %s in a crash: it has not saved an RDB snapshot since it started empty",
-            finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+            "%s could lose %s in a %s: it has not saved an RDB snapshot since it started empty",
+            finding_node_name(model, i).text, format_keys(&keys, node->figures.keys),
+            skips_save ? "restart (shutdown-on-sigterm nosave)" : "crash");
+        if (skips_save)
+            finding->severity = FINDING_WARNING;
         finding->once = true; /* never "resolved": it also ends if the keys are lost */
         finding_advise(
             finding, "wait for its first snapshot; until then, slotctl backup can keep a copy");
@@ -453,7 +457,7 @@ const struct finding_row findings_of_data[] = {
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
     { "no-snapshot", FINDING_NOTE, 0, findings_find_no_snapshot,
-        "nothing, unless this primary crashes", FINDING_AT_NODE },
+        "nothing, unless this primary stops without saving", FINDING_AT_NODE },
     { "state-damaged", FINDING_WARNING, 0, findings_find_damaged_state,
         "nothing, unless keys were lost", FINDING_IN_KEYS },
     { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",

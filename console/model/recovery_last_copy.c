@@ -46,6 +46,15 @@ static bool recovery_was_restarted(
                (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
 }
 
+/* Redis and Valkey report a base size of 0 for the append-only file that they create at their start.
+ * A loaded base has that size without an RDB preamble, or if it was an empty file of Redis 6. */
+static bool recovery_has_new_aof(const struct model_node *node)
+{
+    return !model_node_is_slotd(node) && node->figures.aof == MODEL_AOF_COMPLETE &&
+           !node->figures.loading && node->figures.has_no_aof_base && node->figures.has_small_aof &&
+           strcmp(node->settings.values[SETTING_AOF_PREAMBLE], "yes") == 0;
+}
+
 /* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
  * have been disabled since. Only slotd still reports it then. */
 bool recovery_started_empty(const struct model_node *node)
@@ -57,7 +66,8 @@ bool recovery_started_empty(const struct model_node *node)
     if (figures->loaded_nothing && !figures->loading)
         return figures->loaded_offset <= 0 || recovery_may_be_pings(figures->loaded_offset);
     return figures->loaded_offset <= 0 &&
-           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
+           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB ||
+               recovery_has_new_aof(node));
 }
 
 /* A replica that has neither loaded a file nor been connected has its keys from its time as a

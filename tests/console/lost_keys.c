@@ -213,6 +213,25 @@ Test(lost_keys, a_smaller_sibling_replaces_the_last_copy_only_with_consent, LONG
     expect_loss("of 300 keys");
 }
 
+Test(lost_keys, new_keys_do_not_hide_that_redis_has_lost_its_append_only_file, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster =
+        cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\nappendfsync always\n");
+    primary = cluster->nodes[0];
+    replica = cluster->nodes[1];
+    cluster_fill(cluster, "old", 100);
+    expect_loss(NULL);
+    restart_primary();
+    synchronize();
+    expect_loss(NULL);
+    shell_run(5000, NULL, "rm -r %s", node_path(primary, "appendonlydir"));
+    restart_primary();
+    cluster_fill(cluster, "new", 90);
+    synchronize();
+    expect_loss("100 of 100 keys");
+}
+
 static void the_newer_of_two_restarted_replicas_can_take_over(void)
 {
     cluster = cluster_start(1, 2, "cluster-node-timeout 60000\nappendonly yes\n");

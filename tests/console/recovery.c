@@ -722,6 +722,9 @@ Test(console_recovery, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
     struct node *node = node_start_owner("save 3600 1\n");
     node_expect(node, "OK", "SET key 1");
     expect_found(node_port(node), "no-snapshot", "note", "could lose 1 key");
+    node_expect(node, "OK", "CONFIG SET shutdown-on-sigterm nosave");
+    expect_found(node_port(node), "no-snapshot", "warning", "in a restart");
+    node_expect(node, "OK", "CONFIG SET shutdown-on-sigterm default");
     node_expect(node, "OK", "SAVE");
     cr_expect_not(
         slotctl_finds(scratch_printf("-p %d", node_port(node)), "no-snapshot", "note", ""));
