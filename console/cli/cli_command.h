@@ -81,6 +81,7 @@ struct cli {
     bool lines;          /* with --json: see cli_print_line */
     json_t
         *harmless; /* owned; names of Redis commands that needn't be confirmed, as far as known */
+    uint64_t bulk_limit, query_limit;  /* bytes, from cli_keys_find_largest; 0: not read yet */
     const struct cli_command *command; /* the running one */
     bool operating;                    /* a plan is running */
     bool may_have_lost_keys;           /* a plan with may_have_lost_keys has succeeded */

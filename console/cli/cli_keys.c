@@ -164,6 +164,9 @@ static size_t cli_keys_write_arguments(struct cli_keys_request *request, struct 
 
 /* --- answers --- */
 
+static const char cli_keys_long_name[] =
+    "the name is too long for proto-max-bulk-len or client-query-buffer-limit";
+
 static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
 {
     struct cli_keys *keys = request->keys;
@@ -177,8 +180,8 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     if (keys->refusal[0] != '\0')
         return;
     address_format(where, &request->owner);
-    bool has_reason =
-        reply_bad_format_reason(why).len > 0 || bytes_start_with(why, BYTES("NOPERM"));
+    bool has_reason = reply_bad_format_reason(why).len > 0 ||
+                      bytes_start_with(why, BYTES("NOPERM")) || bytes_is(why, cli_keys_long_name);
     error_set(&error, "%.60s rejects %s%.70s (%s)%s: %.*s", where,
         request->payload.len > 0 ? "the value of " : "", keys->refused.names, type,
         has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
@@ -289,10 +292,17 @@ static uint64_t cli_keys_find_limit(struct cli *cli, const char *directive, uint
 
 uint64_t cli_keys_find_largest(struct cli *cli)
 {
-    uint64_t bulk = cli_keys_find_limit(cli, "proto-max-bulk-len", BULK_LIMIT);
-    uint64_t query =
-        cli_keys_find_limit(cli, "client-query-buffer-limit", QUERY_LIMIT) - QUERY_RESERVE;
-    return bulk < query ? bulk : query;
+    cli->bulk_limit = cli_keys_find_limit(cli, "proto-max-bulk-len", BULK_LIMIT);
+    cli->query_limit = cli_keys_find_limit(cli, "client-query-buffer-limit", QUERY_LIMIT);
+    uint64_t query = cli->query_limit - QUERY_RESERVE;
+    return cli->bulk_limit < query ? cli->bulk_limit : query;
+}
+
+bool cli_keys_name_fits(const struct cli *cli, struct bytes name, size_t payload_len)
+{
+    return cli->bulk_limit == 0 ||
+           (name.len <= cli->bulk_limit &&
+               name.len + payload_len <= cli->query_limit - QUERY_RESERVE / 2);
 }
 
 void cli_keys_refuse_large(
@@ -375,6 +385,12 @@ static bool cli_keys_send(struct cli_keys *keys, struct cli_keys_request *reques
     request->keys = keys;
     keys->waiting++;
     keys->waiting_bytes += len;
+    if (!cli_keys_name_fits(keys->cli, buffer_bytes(&request->name), request->payload.len)) {
+        if (request->payload.len > 0 || request->replace)
+            cli_keys_refuse(request, bytes_of(cli_keys_long_name));
+        cli_keys_free_request(request);
+        return keys->failure[0] == '\0';
+    }
     client_node_send(cli_connection_database(keys->cli, &request->owner, request->database), argv,
         cli_keys_write_arguments(request, argv), cli_keys_limit(keys, keys->waiting_bytes),
         cli_keys_on_answer, request);

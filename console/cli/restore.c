@@ -101,7 +101,8 @@ static int restore_look_for_obstacles(struct restore *restore)
     struct format count;
     if (restore->damage.len > 0 && !restore->partial) {
         return cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because files are damaged or incomplete:\n%.*s--partial restores "
+            "nothing was written, because files are damaged or incomplete, or have unsupported "
+            "values:\n%.*s--partial restores "
             "what can be read, but values in a damaged file may be wrong%s%s",
             BYTES_SHOWN(buffer_bytes(&restore->damage), restore->has_aof ? 400 : 700),
             restore->has_aof ? "\n" : "", restore->has_aof ? restore_source_aof_advice : "");

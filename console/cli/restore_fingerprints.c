@@ -166,7 +166,8 @@ void restore_fingerprints_add(
     *key =
         (struct fingerprint_key){ reader, position, database, .fingerprint = FINGERPRINT_UNKNOWN };
     buffer_append(&key->name, name.data, name.len);
-    restore_fingerprints_send(key, usage, 3, restore_fingerprints_on_size);
+    if (cli_keys_name_fits(reader->keys->cli, name, 0))
+        restore_fingerprints_send(key, usage, 3, restore_fingerprints_on_size);
     if (reader->count == BATCH_KEYS)
         restore_fingerprints_read_batch(reader);
 }

@@ -220,6 +220,19 @@ Test(console_restore, import_continues_after_a_value_that_is_too_large, VARIANT_
         slotctl_output);
     cr_expect(slotctl_printed("the value of large is larger"), "%s", slotctl_output);
     node_expect(target, "2000", "DBSIZE");
+
+    node_text(source, "EVAL %s 0", "redis.call('SET', string.rep('n', 1100000), 1)");
+    node_expect(source, "OK", "SAVE");
+    for (int restores = 0; restores <= 1; restores++) {
+        node_expect(
+            target, "2", "EVAL %s 0", "redis.call('FLUSHALL') return redis.call('INCRBY', 1, 2)");
+        cr_expect_eq(slotctl("-p %d --yes %s %s --replace", node_port(target),
+                         restores ? "restore" : "import",
+                         restores ? node_path(source, "dump.rdb") : node_address(source)),
+            1);
+        cr_expect(slotctl_printed("the name is too long"));
+        node_expect(target, "2000", "DBSIZE");
+    }
 }
 
 static void import_makes_the_source_evict_nothing(void)
