@@ -1,0 +1,360 @@
+/* How check, watch and the dashboard report keys that a shard has lost, or may lose. lost_keys.c has
+ * the cases in which a shard has two data sets. */
+#include "tests/support/dashboard.h"
+#include "tests/support/expect_finding.h"
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+
+TestSuite(loss_reports, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
+
+enum { KEYS = 900, MORE_KEYS = 600 };
+
+static struct cluster *cluster;
+
+/* Replicas of Redis copy a primary that has come back without its data. */
+Test(loss_reports, lost_keys_are_reported)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(3, 1,
+        "cluster-node-timeout 15000\nrepl-diskless-sync-delay 0\nmaxmemory-policy noeviction\n");
+    struct node *primary = cluster->nodes[0];
+    cluster_fill(cluster, "k", KEYS);
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
+    cr_expect(wait_for(20000, slotctl_finds(options, "nothing-saved", "warning", "in a restart")),
+        "%s", slotctl_output);
+    const char *seen = scratch_path("watch");
+    pid_t watch = slotctl_start(seen, scratch_printf("%s --json watch", options));
+    wait_until(20000, file_size(seen) > 0);
+    struct terminal *terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
+    terminal_wait(terminal, SHOW_MS, "900 keys");
+    node_kill(primary);
+    node_restart(primary);
+    cr_expect(wait_for(40000, strstr(file_read(seen, NULL), "keys-lost") != NULL), "%s",
+        file_read(seen, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+    terminal_wait(terminal, SHOW_MS, "was restarted without them");
+    quit(terminal);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", "restarted"), "%s", slotctl_output);
+    terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
+    terminal_wait(terminal, SHOW_MS, " FAIL ");
+    press(terminal, ":", ":");
+    enter(terminal, "dismiss", " WARN ");
+    quit(terminal);
+    cr_expect_not(slotctl_finds(options, "keys-lost", "problem", ""), "%s", slotctl_output);
+}
+
+static void lost_sessions_are_reported(void)
+{
+    cluster = cluster_start(2, 0, "");
+    struct node *node = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(node));
+    for (int i = 0; i < 100; i++)
+        node_expect(node, "OK", "SET {06S}session:%d x EX 2592000", i);
+    wait_until(20000, strstr(node_text(node, "INFO keyspace"), "avg_ttl=0") == NULL);
+    slotctl("%s check", options);
+    node_kill(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect(
+        slotctl_finds(options, "keys-lost", "warning", "of 100 keys, unless they had expired"),
+        "%s", slotctl_output);
+}
+
+TEST_BOTH(loss_reports, lost_sessions_are_reported, CASE_TEST)
+
+Test(loss_reports, missing_keys_are_shown_before_they_count_as_lost, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster->nodes[0];
+    const char *seen = scratch_path("watch");
+    cluster_fill(cluster, "k", KEYS);
+    pid_t watch = slotctl_start(seen, scratch_printf("-p %d --json watch", node_port(node)));
+    wait_until(20000, file_size(seen) > 0);
+    node_kill(node);
+    node_restart(node);
+    cr_expect(wait_for(40000, strstr(file_read(seen, NULL), "keys-missing") != NULL), "%s",
+        file_read(seen, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+}
+
+/* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
+Test(loss_reports, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[0]));
+    cluster_fill(cluster, "k", KEYS);
+    cr_assert_eq(slotctl("%s --yes reshard --to %d --range 0-99", options, node_port(target)), 0,
+        "%s", slotctl_output);
+    const char *keys = scratch_printf("%lld keys", (long long)node_integer(target, "DBSIZE"));
+    node_kill(target);
+    node_restart(target);
+    cr_expect(wait_for(20000, slotctl_finds(options, "keys-lost", "problem", keys)), "%s",
+        slotctl_output);
+    slotctl("%s -n backup %s/backup", options, scratch_folder());
+    cr_expect(slotctl_printed("Keep your earlier backups"), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
+{
+    cluster = cluster_start(3, 0, "cluster-node-timeout 1000\n");
+    struct node *primary = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
+    cluster_fill(cluster, "k", KEYS);
+    cluster_fill(cluster, "{06S}", KEYS / 2); /* more than the other shards suggest */
+    const char *keys = scratch_printf("%lld keys", (long long)node_integer(primary, "DBSIZE"));
+    slotctl("%s check", options);
+    node_kill(primary);
+    cr_expect(wait_for(20000, slotctl_finds(options, "last-seen", "note",
+                                  scratch_printf("had %s, and saved nothing", keys))),
+        "%s", slotctl_output);
+    wait_until(20000, slotctl("%s -n fix slots-not-served --accept-loss all", options) >= 0 &&
+                          slotctl_printed("in these slots are lost"));
+    cr_expect(slotctl_printed(scratch_printf("about %s in these", keys)), "%s", slotctl_output);
+    node_restart(primary);
+    cluster_wait_ok(cluster, 60000);
+    for (int run = 0; run < 2; run++)
+        cr_expect(slotctl_finds(options, "keys-lost", "problem", keys), "%s", slotctl_output);
+    slotctl("%s --yes fix", options);
+    cr_expect(slotctl_printed("has lost"), "%s", slotctl_output);
+
+    /* Another slotctl is changing the file. */
+    cr_assert_not_null(getenv("XDG_STATE_HOME"));
+    int lock = open(scratch_printf("%s/slotctl", getenv("XDG_STATE_HOME")), O_RDONLY | O_CLOEXEC);
+    cr_assert_eq(flock(lock, LOCK_EX), 0);
+    slotctl("%s check --dismiss", options);
+    close(lock);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", keys), "%s", slotctl_output);
+
+    slotctl("%s check --dismiss", options);
+    slotctl("%s check", options);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+/* Another tool cleans up before slotctl runs again. */
+Test(loss_reports, a_loss_is_reported_after_the_old_primary_has_been_forgotten, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *old = cluster->nodes[0], *other = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(other)),
+               *id = scratch_printf("%s", node_id(old));
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("%s status", options);
+    node_kill(old);
+    node_expect(other, "OK", "CLUSTER FORGET %s", id);
+    struct node *successor = cluster_add_node(cluster, NULL);
+    node_expect(successor, "OK", "CLUSTER ADDSLOTSRANGE 0 8191");
+    node_expect(other, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(successor));
+    expect_found(node_port(other), "keys-lost", "problem", "has lost 900 of 900 keys");
+    slotctl("%s check --dismiss", options);
+    cr_expect(slotctl_printed("dismissing: shard"), "%s", slotctl_output);
+    slotctl("%s check", options);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_dismissal_in_the_future_hides_no_loss, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *primary = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("-p %d check --dismiss", port);
+    cr_assert_eq(shell_run(20000, &slotctl_output,
+                     "cd $XDG_STATE_HOME/slotctl && grep -q dismissed last_seen.json && "
+                     "sed -i -E 's/(\"dismissed\": ?)[0-9]/\\19/g' last_seen.json"),
+        0);
+    node_kill(primary);
+    node_restart(primary);
+    expect_found(port, "keys-lost", "problem", "has lost 900 of 900 keys");
+}
+
+Test(loss_reports, losses_that_do_not_fit_in_the_list_are_reported_later, CASE_TEST)
+{
+    cluster = cluster_start(17, 0, "cluster-node-timeout 60000\n");
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", KEYS);
+    slotctl("-p %d status", port);
+    for (int i = 0; i < cluster->count; i++) {
+        node_kill(cluster->nodes[i]);
+        node_restart(cluster->nodes[i]);
+    }
+    expect_found(port, "keys-lost", "warning", "lists only 16 losses");
+    slotctl("-p %d check --dismiss", port);
+    expect_found(port, "keys-lost", "problem", "has lost");
+    cr_expect_not(slotctl_printed("lists only"), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_restart_with_an_older_append_only_file_is_reported, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("appendonly yes\nappendfsync always\n");
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(node));
+    for (int is_older = 0; is_older < 2; is_older++) {
+        wait_until(20000, node_in_sync(replica, node)); /* so that the file names its history */
+        node_expect(node, "OK", "SET key old");
+        const char *file = node_path(node, "appendonlydir/appendonly.aof.1.incr.aof");
+        off_t size = (off_t)file_size(file);
+        node_expect(node, "OK", "MSET key new {key}%d %s", is_older, scratch_printf("%02000d", 0));
+        slotctl("-p %d check", node_port(node));
+        node_kill(node);
+        cr_assert(!is_older || truncate(file, size) == 0);
+        node_restart(node);
+        slotctl("-p %d wait ok", node_port(node));
+        slotctl("-p %d check", node_port(node));
+        cr_expect_eq(
+            slotctl_printed("with an older append-only file"), is_older, "%s", slotctl_output);
+    }
+}
+
+/* The primary's file ends before the last write, which the replica has received, or hasn't. */
+Test(loss_reports, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
+{
+    for (int has_received = 0; has_received < 2; has_received++) {
+        cluster =
+            cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\nappendfsync always\n");
+        struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+        const char *file = node_path(primary, "appendonlydir/appendonly.aof.1.incr.aof");
+        node_expect(primary, "OK", "SET key old");
+        wait_until(20000, node_in_sync(replica, primary));
+        node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+        if (!has_received)
+            node_expect(primary, "1", "CLIENT KILL TYPE replica");
+        off_t size = (off_t)file_size(file);
+        node_expect(primary, "OK", "SET key %s", scratch_printf("%02000d", 0));
+        wait_until(20000, !has_received || node_in_sync(replica, primary));
+        slotctl("-p %d check", node_port(primary));
+        node_kill(primary);
+        cr_assert_eq(truncate(file, size), 0);
+        node_restart(primary);
+        if (has_received) {
+            expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
+            wait_until(
+                20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+            node_expect(primary, "OK", "SET other 1");
+            node_kill(primary);
+            node_restart(primary);
+        }
+        expect_found(node_port(primary), "keys-lost", "warning",
+            has_received ? "only on a replica" : "older append-only file");
+    }
+}
+
+Test(loss_reports, new_keys_do_not_hide_the_loss_of_an_append_only_file, LONG_TEST)
+{
+    cluster = cluster_start(
+        1, 1, "cluster-node-timeout 60000\nappendonly yes\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET old 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_kill(primary);
+    shell_run(5000, NULL, "rm -rf %s %s", node_path(primary, "appendonlydir"),
+        node_path(primary, "dump.rdb"));
+    node_restart(primary);
+    node_kill(primary);
+    node_restart(primary); /* with an empty file */
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(primary, "OK", "SET new 1");
+    expect_found(node_port(primary), "last-copy", "problem", "lost writes in a restart");
+}
+
+Test(loss_reports, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("save 3600 1\n");
+    node_expect(node, "OK", "SET key 1");
+    expect_found(node_port(node), "no-snapshot", "note", "could lose 1 key");
+    node_expect(node, "OK", "CONFIG SET shutdown-on-sigterm nosave");
+    expect_found(node_port(node), "no-snapshot", "warning", "in a restart");
+    node_expect(node, "OK", "CONFIG SET shutdown-on-sigterm default");
+    node_expect(node, "OK", "SAVE");
+    cr_expect_not(
+        slotctl_finds(scratch_printf("-p %d", node_port(node)), "no-snapshot", "note", ""));
+}
+
+/* An outdated replica is promoted by hand. */
+Test(loss_reports, the_file_with_replaced_keys_is_named, VARIANT_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "first:", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "second:", MORE_KEYS);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
+    expect_found(port, "keys-saved", "note", "a file with 1,500 keys");
+    const char *name = strstr(slotctl_output, "dump.rdb.replaced-1");
+    cr_assert_not_null(name, "%s", slotctl_output);
+    name = node_path(primary, scratch_printf("%.*s", (int)strcspn(name, " "), name));
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, name), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "second:", MORE_KEYS), 0);
+}
+
+Test(loss_reports, a_failover_that_loses_less_than_half_is_reported, CASE_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "old", 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "new", 200);
+    slotctl("-p %d status", port);
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(port, "keys-lost", "warning", "has lost 200 of 1,200 keys, unless");
+    cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+}
+
+Test(loss_reports, nodes_that_share_their_files_are_reported, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_stop(second);
+    node_add_config(second, "enable-protected-configs yes\ncluster-config-file %s\ndir %s\n",
+        node_path(second, "nodes.conf"), node_path(first, ""));
+    node_restart(second);
+    expect_found(node_port(first), "files-shared", "warning", "dir and dbfilename");
+    node_expect(second, "OK", "CONFIG SET dbfilename other.rdb");
+    slotctl_wait_clean(cluster);
+}
+
+/* Redis loads only the append-only file, even if that is gone. */
+Test(loss_reports, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dismissed, CASE_TEST)
+{
+    cluster = cluster_start_mixed(03, 2, 0, "appendonly yes\nrepl-diskless-sync no\n");
+    struct node *node = cluster->nodes[0];
+    int port = node_port(node);
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(node, "OK", "SAVE");
+    long size = file_size(node_path(node, "dump.rdb"));
+    slotctl("-p %d status", port);
+    node_kill(node);
+    cr_assert_eq(shell_run(5000, NULL, "rm -r %s", node_path(node, "appendonlydir")), 0);
+    node_launch(node);
+    cluster_wait_ok(cluster, 20000);
+    struct node *spare = cluster_add_node(cluster, NULL);
+    const char *commands[] = { scratch_printf("backup %s", scratch_path("backup")),
+        scratch_printf("add %s --to %d", node_address(spare), port),
+        scratch_printf("replace %d %s", port, node_address(spare)),
+        scratch_printf("rebalance --weight %d=0", port), "config set save '1 0'",
+        "config set appendonly no" };
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        cr_expect(slotctl("-p %d --yes %s", port, commands[i]) == 1 &&
+                      slotctl_printed("may still have them"),
+            "%s: %s", commands[i], slotctl_output);
+    cr_expect_eq(file_size(node_path(node, "dump.rdb")), size);
+    slotctl("-p %d check --dismiss", port);
+    cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
+}
