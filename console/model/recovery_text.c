@@ -581,10 +581,10 @@ void recovery_advise_on_stuck(struct finding *finding, const struct model *model
 }
 
 /* Restarting such a node would destroy what it has. Empty: there is none. */
-static struct finding_text recovery_advise_on_unreachable(
+static struct recovery_backup recovery_advise_on_unreachable(
     const struct model *model, int primary, const struct recovery *recovery)
 {
-    struct finding_text text = { "" };
+    struct recovery_backup text = { "" };
     int nodes[RECOVERY_OTHERS_MAX + 1];
     unsigned count = 0;
     if (recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL &&
@@ -594,11 +594,20 @@ static struct finding_text recovery_advise_on_unreachable(
         if (recovery->others[h].place == RECOVERY_ON_DISK &&
             recovery_may_be_running(model->nodes[recovery->others[h].node]))
             nodes[count++] = recovery->others[h].node;
-    if (count > 0)
-        text_print(text.text, sizeof text.text,
-            "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. "
-            "If you can, get it to answer again, and repeat slotctl check. Otherwise, ",
-            recovery_name_nodes(model, nodes, count).text);
+    if (count == 0)
+        return text;
+    size_t len = text_print(text.text, sizeof text.text,
+        "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. ",
+        recovery_name_nodes(model, nodes, count).text);
+    if (nodes[count - 1] != primary && recovery->copy != RECOVERY_NO_COPY &&
+        model->nodes[recovery->replica]->figures.keys != 0)
+        len += text_print(text.text + len, sizeof text.text - len,
+            "It can also be elected with older data when it returns, so first run SAVE on %s and "
+            "copy its RDB file. ",
+            finding_node_name(model, recovery->replica).text);
+    text_print(text.text + len, sizeof text.text - len,
+        "If you can, get the unreachable node to answer again, and repeat slotctl check. "
+        "Otherwise, ");
     return text;
 }
 

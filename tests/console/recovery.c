@@ -726,3 +726,17 @@ Test(console_recovery, a_primary_at_maxclients_can_hand_over, CASE_TEST)
     cr_expect_eq(slotctl("-p %d --yes failover %d", node_port(replica), node_port(replica)), 0,
         "%s", slotctl_output);
 }
+
+Test(console_recovery, a_replica_is_saved_before_its_hanging_sibling_continues, LONG_TEST)
+{
+    cluster = cluster_start(1, 2, "cluster-node-timeout 1000\n");
+    int port = node_port(cluster->nodes[1]);
+    node_pause(cluster->nodes[2]);
+    cluster_fill(cluster, "k", 10);
+    wait_until(20000, node_in_sync(cluster->nodes[1], cluster->nodes[0]));
+    node_kill(cluster->nodes[0]);
+    const char *advice = scratch_printf("when it returns, so first run SAVE on %d", port);
+    cr_expect(wait_for(30000, (slotctl("-p %d check", port), slotctl_printed(advice))), "%s",
+        slotctl_output);
+    node_resume(cluster->nodes[2]);
+}

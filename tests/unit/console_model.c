@@ -639,7 +639,8 @@ Test(console_model, slots_without_a_living_node_are_reported)
         "answer), and none of its replicas is reachable");
     cr_assert_str_eq(model->findings.items[0]->advice,
         "don't kill 7002 if it only hangs or is cut off: keys may exist only in its memory. If "
-        "you can, get it to answer again, and repeat slotctl check. Otherwise, start 7002 again "
+        "you can, get the unreachable node to answer again, and repeat slotctl check. Otherwise, "
+        "start 7002 again "
         "(with appendonly yes if it was writing an append-only file): no "
         "other node is known to have its keys");
 }
