@@ -131,6 +131,8 @@ static void step_replica_on_link(
     /* A primary that can't write its snapshot is asked again and again. */
     if (answers && primary != MODEL_NOBODY && model_node_has_disk_error(model->nodes[primary]))
         syncs &= reply_field_number(info, "master_sync_read_bytes", 0) > 0;
+    bool is_promoted = answers && reply_field(info, "role", &link) && bytes_is(link, "master") &&
+                       replica != MODEL_NOBODY && model->nodes[replica]->slot_count > 0;
     operation->waiting = up ? 0 : step_replica_count_idle(operation->waiting, syncs);
     if (up)
         step_ask_words(operation, node, step_replica_on_nodes, NULL, "CLUSTER", "NODES", NULL);
@@ -140,7 +142,7 @@ static void step_replica_on_link(
         step_replica_fail_loading(operation, replica);
     else if (error != NULL && !reply_error_is(reply, "LOADING"))
         step_replica_fail(operation, node, error);
-    else if (operation->waiting * SYNC_LOOK_MS > operation->options.wait_ms)
+    else if (operation->waiting * SYNC_LOOK_MS > operation->options.wait_ms || is_promoted)
         step_replica_fail_idle(operation, node, replica);
     else
         step_later(operation, SYNC_LOOK_MS, step_sync);
