@@ -165,6 +165,10 @@ bool plan_remove(
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
+    else if (model_node_responds(model->nodes[node]))
+        plan_note(plan,
+            "warning: %s is running, but counts as failed, so it isn't reset. Stop it afterwards",
+            plan->nodes[removed].name);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);
     plan_add_members(plan, model, false);
     if (plan->node_count == 1) {
