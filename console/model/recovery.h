@@ -127,7 +127,8 @@ bool recovery_is_far_behind(const struct model_node *primary, const struct model
  * append-only file, and only slotd still reports the old one. */
 const char *recovery_history_of(const struct model_figures *figures);
 /* Whether the primary is lost, and replica `a` has keys from a replication history that its sibling
- * `b` isn't known to continue. Then `b` may have copied a primary that had restarted without them. */
+ * `b` isn't known to continue. Then `b` may have copied a primary that had restarted without
+ * them. */
 bool recovery_has_diverged(const struct model *model, int primary, int a, int b);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
  * equal, unless one has skipped writes. Newer writes don't make up for missing JSON documents. */

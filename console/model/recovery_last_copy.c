@@ -46,8 +46,9 @@ static bool recovery_was_restarted(
                (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
 }
 
-/* Redis and Valkey report a base size of 0 for the append-only file that they create at their start.
- * A loaded base has that size without an RDB preamble, or if it was an empty file of Redis 6. */
+/* Redis and Valkey report a base size of 0 for the append-only file that they create at their
+ * start. A loaded base has that size without an RDB preamble, or if it was an empty file of Redis
+ * 6. */
 static bool recovery_has_new_aof(const struct model_node *node)
 {
     return !model_node_is_slotd(node) && node->figures.aof == MODEL_AOF_COMPLETE &&

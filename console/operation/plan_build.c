@@ -77,7 +77,8 @@ struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int
     return step;
 }
 
-/* CLUSTER REPLICATE comes first: if it is refused, the node must remain electable in its old shard. */
+/* CLUSTER REPLICATE comes first: if it is refused, the node must remain electable in its old
+ * shard. */
 void plan_add_replicate(struct plan *plan, const struct model *model, int node, int peer)
 {
     const struct model_node *own = model->nodes[model_find_id(model, &plan->nodes[node].id)];

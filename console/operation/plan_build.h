@@ -23,8 +23,8 @@ int plan_primary_of(const struct model *model, int index);
 
 struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int node, int peer);
 /* Adds the steps that make node a replica of peer. A Redis or Valkey node can be elected before it
- * has synchronized if it was a replica before, or if its cluster-replica-validity-factor is 0. These
- * steps prevent that until those of plan_add_sync have run. */
+ * has synchronized if it was a replica before, or if its cluster-replica-validity-factor is 0.
+ * These steps prevent that until those of plan_add_sync have run. */
 void plan_add_replicate(struct plan *plan, const struct model *model, int node, int peer);
 void plan_add_sync(struct plan *plan, int node, int peer);
 /* Adds a step that gives a joining node a new ID, if it is empty and alone, but has been in another

@@ -467,7 +467,8 @@ bool step_count_save_loss(struct operation *operation, bool is_certain, const ch
 /* Leaves keys that weren't compared to move_recount.h. May be called twice. */
 void step_count_free(struct move_count *count);
 
-/* --- step_move_msetex.c: `info` is the source's INFO with commandstats, followed by a NUL byte --- */
+/* --- step_move_msetex.c: `info` is the source's INFO with commandstats, followed by a NUL byte
+ * --- */
 
 /* Makes the step fail if the source is Valkey and has run MSETEX. Also needs the server section. */
 void step_msetex_begin(struct operation *operation, struct bytes info);
@@ -488,8 +489,8 @@ void step_batch_limit(struct moving_slot *slot, void (*done)(struct moving_slot 
 
 /* --- step_move_expiry.c --- */
 
-/* Lowers any expiry time in the slot's MIGRATE that would overflow at the target. Then calls `done`,
- * perhaps before it returns. If `error` isn't NULL, the MIGRATE must not be sent. */
+/* Lowers any expiry time in the slot's MIGRATE that would overflow at the target. Then calls
+ * `done`, perhaps before it returns. If `error` isn't NULL, the MIGRATE must not be sent. */
 void step_expiry_protect(
     struct moving_slot *slot, void (*done)(struct moving_slot *slot, const char *error));
 

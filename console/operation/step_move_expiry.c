@@ -1,8 +1,8 @@
 /* Protects keys that expire at or just below 2^63-1 ms, which some applications use for "never".
  *
- * MIGRATE sends the remaining TTL, and the target adds its own, later time. In Redis and Valkey that
- * sum overflows: the target replies OK and drops the key, or crashes. So such an expiry is first
- * lowered by a day at the source. slotd avoids the overflow at either end of a move. */
+ * MIGRATE sends the remaining TTL, and the target adds its own, later time. In Redis and Valkey
+ * that sum overflows: the target replies OK and drops the key, or crashes. So such an expiry is
+ * first lowered by a day at the source. slotd avoids the overflow at either end of a move. */
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"

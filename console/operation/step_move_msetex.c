@@ -1,5 +1,6 @@
 /* Valkey doesn't redirect MSETEX. It writes the keys even if their slot has moved, and may then
- * delete them. No count of keys shows that loss, so the source's calls of that command are watched. */
+ * delete them. No count of keys shows that loss, so the source's calls of that command are
+ * watched. */
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"

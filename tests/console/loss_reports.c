@@ -1,5 +1,5 @@
-/* How check, watch and the dashboard report keys that a shard has lost, or may lose. lost_keys.c has
- * the cases in which a shard has two data sets. */
+/* How check, watch and the dashboard report keys that a shard has lost, or may lose. lost_keys.c
+ * has the cases in which a shard has two data sets. */
 #include "tests/support/dashboard.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"

@@ -142,8 +142,8 @@ Test(lost_keys, keys_that_were_seen_only_on_a_restarted_replica_are_missed, LONG
     expect_loss("has lost 900 of 900 keys");
 }
 
-/* Leaves a dead primary, the last copy, and a sibling that has copied the restarted primary. slotctl
- * hasn't run yet. Returns the sibling's port. */
+/* Leaves a dead primary, the last copy, and a sibling that has copied the restarted primary.
+ * slotctl hasn't run yet. Returns the sibling's port. */
 static int lose_refilled_primary(int new_keys)
 {
     start_with_keys(300, 2);
