@@ -153,6 +153,14 @@ static void findings_advise_way_back(struct finding *finding, const struct model
         recovery_advise_on_hang(finding, model, index);
     else
         findings_advise_on_stopped(finding, model, index);
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    size_t len = strlen(finding->advice);
+    if (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary]) &&
+        model->nodes[primary]->slot_count > 0 && !model_node_responds(node))
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            ". The advice for its shard's slots comes first: while %s is down, this node can be "
+            "elected with older data",
+            finding_node_name(model, primary).text);
 }
 
 /* Nodes that own slots are covered by the finding about unserved slots. */

@@ -79,7 +79,8 @@ static int findings_stuck_node(const struct model *model, const struct model_nod
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *node = model->nodes[replicas[r]];
         if (node->contact == MODEL_NO_ANSWER &&
-            (stuck == MODEL_NOBODY || node->figures.offset > model->nodes[stuck]->figures.offset))
+            (stuck == MODEL_NOBODY ||
+                recovery_last_known(node).offset > recovery_last_known(model->nodes[stuck]).offset))
             stuck = replicas[r];
     }
     return stuck;

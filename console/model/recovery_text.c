@@ -560,10 +560,25 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
+/* A sentence for a shard in which several replicas may be running without answering; or "". */
+static const char *recovery_advise_on_race(const struct model *model, int primary)
+{
+    int lost[MODEL_REPLICAS_MAX];
+    unsigned count = recovery_list_lost(model, primary, lost), running = 0;
+    for (unsigned r = 0; r < count; r++)
+        running += recovery_may_be_running(model->nodes[lost[r]]);
+    return running > 1
+               ? "Several replicas don't answer, and one with older data can be elected when they "
+                 "return. If they are running, first block their connections to the other nodes, "
+                 "then get them to answer, run SAVE on each and copy its RDB file"
+               : "";
+}
+
 /* A replica that continues may be elected, however old its data is. */
 void recovery_advise_on_stuck(struct finding *finding, const struct model *model, int primary,
     int stuck, const struct recovery *recovery)
 {
+    const char *race = stuck != primary ? recovery_advise_on_race(model, primary) : "";
     struct finding_text aof = { "" };
     struct recovery_backup backup = { "" };
     if (stuck != primary)
@@ -575,9 +590,10 @@ void recovery_advise_on_stuck(struct finding *finding, const struct model *model
             finding_node_name(model, primary).text);
     finding_advise(finding,
         "%s%s%scheck the process of %s: %s. Don't kill it: the newest keys may exist only in its "
-        "memory",
+        "memory%s%s",
         backup.text, backup.text[0] != '\0' ? ". Then " : "", aof.text,
-        finding_node_name(model, stuck).text, finding_stuck_reasons);
+        finding_node_name(model, stuck).text, finding_stuck_reasons, race[0] != '\0' ? ". " : "",
+        race);
 }
 
 /* Restarting such a node would destroy what it has. Empty: there is none. */
@@ -599,15 +615,21 @@ static struct recovery_backup recovery_advise_on_unreachable(
     size_t len = text_print(text.text, sizeof text.text,
         "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. ",
         recovery_name_nodes(model, nodes, count).text);
+    if (recovery->disk == RECOVERY_DISK_FULL) {
+        text_print(text.text + len, sizeof text.text - len,
+            "But don't let it rejoin before the slots are served, because it can be elected with "
+            "older data. First ");
+        return text;
+    }
     if (nodes[count - 1] != primary && recovery->copy != RECOVERY_NO_COPY &&
         model->nodes[recovery->replica]->figures.keys != 0)
         len += text_print(text.text + len, sizeof text.text - len,
             "It can also be elected with older data when it returns, so first run SAVE on %s and "
             "copy its RDB file. ",
             finding_node_name(model, recovery->replica).text);
-    text_print(text.text + len, sizeof text.text - len,
-        "If you can, get the unreachable node to answer again, and repeat slotctl check. "
-        "Otherwise, ");
+    const char *race = recovery_advise_on_race(model, primary);
+    text_print(text.text + len, sizeof text.text - len, "%s, and repeat slotctl check. Otherwise, ",
+        race[0] != '\0' ? race : "If you can, get the unreachable node to answer again");
     return text;
 }
 

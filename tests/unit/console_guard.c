@@ -822,3 +822,20 @@ Test(console_guard, the_writes_that_a_primary_has_skipped_are_kept_on_its_replic
     outage_expect_guard(
         model, (struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "It doesn't answer");
 }
+
+Test(console_guard, replicas_that_hang_are_not_woken_into_an_election)
+{
+    fake_cluster_set_saving(model, 7001, "", "no");
+    fake_cluster_silence(model, 7001);
+    for (int port = 7004; port <= 7005; port++) {
+        fake_cluster_silence(model, port);
+        model->nodes[fake_cluster_find(model, port)]->contact = MODEL_NO_ANSWER;
+    }
+    findings_update(model, model->merged_at, model->merged_wall);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "first block their connections"), "%s", advice);
+    fake_cluster_set_saving(model, 7001, "", "yes");
+    findings_update(model, model->merged_at, model->merged_wall);
+    advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "don't let it rejoin"), "%s", advice);
+}
