@@ -162,6 +162,10 @@ static bool wait_is_synced(struct waiting *waiting)
             return wait_misses(waiting, "%s", finding_describe_unreadable(model, i).text);
         if (primary == MODEL_NOBODY || !node->figures.link_up)
             return wait_misses(waiting, "replica %s isn't connected to its primary", name);
+        /* After a full sync, the keys aren't in that file until the rewrite ends. */
+        if (node_id_is_set(&waiting->only) && node->figures.rewrite_pending &&
+            !node->figures.rewrite_failed)
+            return wait_misses(waiting, "replica %s is writing its append-only file", name);
         int64_t left = wait_target(waiting, model->nodes[primary]) - node->figures.offset;
         if (left > 0) {
             return wait_misses(

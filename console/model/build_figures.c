@@ -275,17 +275,17 @@ static void build_read_aof(struct bytes info, struct model_figures *figures)
     figures->rewrite_failed = enabled > 0 &&
                               reply_field(info, "aof_last_bgrewrite_status", &status) &&
                               bytes_is(status, "err");
-    bool is_pending = reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
-                      reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
+    figures->rewrite_pending = reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
+                               reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
     bool is_first = figures->aof == MODEL_AOF_OFF || figures->aof == MODEL_AOF_INCOMPLETE;
     figures->has_no_aof_base = reply_field_number(info, "aof_base_size", -1) == 0;
     figures->has_small_aof = reply_field_number(info, "aof_current_size", 0) / 2 <
                              reply_field_number(info, "total_net_input_bytes", 0);
     if (enabled <= 0)
         figures->aof = enabled == 0 ? MODEL_AOF_OFF : MODEL_AOF_UNKNOWN;
-    else if (is_first && (is_pending || figures->rewrite_failed))
+    else if (is_first && (figures->rewrite_pending || figures->rewrite_failed))
         figures->aof = MODEL_AOF_INCOMPLETE;
-    else if (is_pending && figures->has_no_aof_base)
+    else if (figures->rewrite_pending && figures->has_no_aof_base)
         figures->aof = MODEL_AOF_UNCERTAIN;
     else
         figures->aof = MODEL_AOF_COMPLETE;

@@ -147,6 +147,7 @@ struct model_figures {
     char loaded_replid[41]; /* from the append-only file that slotd loaded; empty: none */
     int64_t loaded_offset;  /* where that file ended */
     bool loaded_nothing;    /* slotd has loaded no keys, and has had no full sync */
+    bool rewrite_pending;   /* an AOF rewrite is running or scheduled */
     bool has_no_aof_base;   /* aof_base_size is 0 */
     bool has_small_aof;     /* the requests since the start can explain its size */
     int64_t second_offset;  /* of the first byte of that history that it lacks */

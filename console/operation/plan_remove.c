@@ -130,21 +130,38 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
                : MODEL_NOBODY;
 }
 
-static void plan_remove_note_unsaved(struct plan *plan, const struct model *model, int index)
+/* Whether the node is a replica, and the only node of its shard that is known to save its keys. */
+static bool plan_remove_has_only_files(const struct model *model, int index)
 {
     int primary = plan_primary_of(model, index);
     if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
         model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING)
-        return;
+        return false;
     for (int i = 0; i < (int)model->node_count; i++)
         if (i != index && plan_primary_of(model, i) == primary &&
             model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING &&
             (i == primary || model->nodes[i]->figures.link_up))
-            return;
+            return false;
+    return true;
+}
+
+static bool plan_remove_check_files(
+    struct plan *plan, const struct model *model, int index, bool accepts_loss, struct error *error)
+{
+    if (!plan_remove_has_only_files(model, index))
+        return true;
+    int primary = plan_primary_of(model, index);
+    if (model->nodes[primary]->figures.rewrite_pending && !accepts_loss &&
+        !model_node_is_lost(model->nodes[index]))
+        return error_set(error,
+            "%s may have the only files with the keys of its shard, because %s hasn't finished "
+            "writing its append-only file. Wait for that rewrite, or add --accept-loss",
+            finding_node_name(model, index).text, finding_node_name(model, primary).text);
     plan_note(plan,
         "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
         "copy there, enable appendonly on %s first, and wait for its rewrite",
         finding_node_name(model, index).text, finding_node_name(model, primary).text);
+    return true;
 }
 
 bool plan_remove(
@@ -157,7 +174,8 @@ bool plan_remove(
         !plan_remove_check(model, node, error))
         return false;
     bool is_risky = !plan_remove_check_members(model, node, accepts_loss ? NULL : error);
-    if (is_risky && !accepts_loss)
+    if ((is_risky && !accepts_loss) ||
+        !plan_remove_check_files(plan, model, node, accepts_loss, error))
         return false;
     int removed = plan_add_node(plan, model, node);
     int unsaved = plan_remove_find_unsaved(model, node);
@@ -199,7 +217,6 @@ bool plan_remove(
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);
     plan_remove_note_json(plan, model, node);
-    plan_remove_note_unsaved(plan, model, node);
     return true;
 }
 

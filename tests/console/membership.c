@@ -650,3 +650,17 @@ Test(console_membership, a_new_redis_replica_that_may_have_any_age_is_barred_unt
     cr_expect_eq(node_calls(node, "config|set"), 3);
     cr_expect_not(cluster_sees(node, node, "nofailover"));
 }
+
+Test(console_membership, replace_waits_for_the_append_only_file_of_the_new_node, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "appendonly yes\n");
+    struct node *old = cluster->nodes[0], *node = cluster_add_node(cluster, NULL);
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_wait_aof_rewrite(node);
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 50000");
+    cluster_fill(cluster, "k", 200);
+    cr_expect_eq(
+        slotctl("-p %d --yes replace %d %s", node_port(old), node_port(old), node_address(node)), 0,
+        "%s", slotctl_output);
+    cr_expect_eq(node_info_number(node, "aof_rewrite_in_progress"), 0);
+}
