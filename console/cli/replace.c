@@ -152,6 +152,18 @@ static int replace_remove(struct replacement *replacement)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+/* Whether the new node could be elected before it has the keys. A restart undoes what add has done
+ * to prevent that. */
+static bool replace_risks_election(const struct replacement *replacement)
+{
+    const struct model *model = replacement->cli->model;
+    int index = model_find_address(model, &replacement->address);
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return node != NULL && node->replica && !model_node_is_slotd(node) && !node->no_failover &&
+           !node->figures.link_up && node->figures.keys == 0 &&
+           setting_number(&node->settings, SETTING_VALIDITY_FACTOR, 1) == 0;
+}
+
 static int replace_all_steps(void *context)
 {
     struct replacement *replacement = context;
@@ -164,7 +176,7 @@ static int replace_all_steps(void *context)
         code = add_nodes(cli, &replacement->address, 1, NULL);
         return code == CLI_DONE ? replace_remove(replacement) : code;
     }
-    if (!replace_has_joined(replacement))
+    if (!replace_has_joined(replacement) || replace_risks_election(replacement))
         code = add_nodes(cli, &replacement->address, 1, replacement->old.text);
     if (code == CLI_DONE) /* the model may show its new role a moment later */
         client_run_until(cli->client, replace_has_role, replacement, FOLLOW_MS);
@@ -286,6 +298,12 @@ static int replace_check(struct replacement *replacement)
         int code = replace_check_data(replacement);
         if (code == CLI_DONE && risk.text[0] != '\0')
             cli_print(replacement->cli, "note: %s\n", risk.text);
+        int new_node = model_find_address(model, &replacement->address);
+        if (code == CLI_DONE && new_node != MODEL_NOBODY && model->nodes[new_node]->no_failover)
+            cli_announce(cli,
+                "warning: %s has cluster-replica-no-failover yes, perhaps from an interrupted run. "
+                "Set it to no afterwards, or the node will never take over automatically",
+                finding_node_name(model, new_node).text);
         return code;
     }
     int code = cli->model->nodes[request.node]->slot_count == 0 && replace_is_free(replacement)

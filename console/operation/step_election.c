@@ -38,8 +38,8 @@ void step_election_report(struct operation *operation)
     for (int i = 0; i < (int)operation->plan.node_count; i++)
         if (operation->plan.nodes[i].is_barred)
             step_log(operation,
-                "warning: %s keeps cluster-replica-no-failover yes, so that it isn't elected "
-                "without "
-                "the keys. Once it is in sync, run CONFIG SET cluster-replica-no-failover no on it",
+                "warning: %s keeps cluster-replica-no-failover yes until it restarts; without "
+                "that, it can be elected before it has the keys. Once it is in sync, run CONFIG "
+                "SET cluster-replica-no-failover no on it",
                 step_node_name(operation, i));
 }
