@@ -137,6 +137,28 @@ static void findings_advise_on_stopped(
         findings_advise_saving_first(finding, model, index);
 }
 
+/* Adds to the advice for a replica that doesn't answer. When Valkey 9.1 continues after a pause, it
+ * acts on an old FAIL message, and gets votes even if its primary has recovered since. */
+static void findings_warn_of_election(
+    struct finding *finding, const struct model *model, const struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
+        model_node_responds(node))
+        return;
+    size_t len = strlen(finding->advice);
+    if (model_node_is_lost(model->nodes[primary]))
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            ". The advice for its shard's slots comes first: while %s is down, this node can be "
+            "elected with older data",
+            finding_node_name(model, primary).text);
+    else if (recovery_may_be_running(node) && recovery_may_run(model, node, "valkey"))
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            ". If %s has also been down in the meantime, run slotctl backup before this node "
+            "continues: a Valkey replica can then take over with its old data",
+            finding_node_name(model, primary).text);
+}
+
 static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -153,14 +175,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
         recovery_advise_on_hang(finding, model, index);
     else
         findings_advise_on_stopped(finding, model, index);
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    size_t len = strlen(finding->advice);
-    if (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary]) &&
-        model->nodes[primary]->slot_count > 0 && !model_node_responds(node))
-        text_print(finding->advice + len, sizeof finding->advice - len,
-            ". The advice for its shard's slots comes first: while %s is down, this node can be "
-            "elected with older data",
-            finding_node_name(model, primary).text);
+    findings_warn_of_election(finding, model, node);
 }
 
 /* Nodes that own slots are covered by the finding about unserved slots. */

@@ -615,16 +615,20 @@ static struct recovery_backup recovery_advise_on_unreachable(
     size_t len = text_print(text.text, sizeof text.text,
         "don't kill %.200s if it only hangs or is cut off: keys may exist only in its memory. ",
         recovery_name_nodes(model, nodes, count).text);
-    if (recovery->disk == RECOVERY_DISK_FULL) {
+    if (recovery->disk == RECOVERY_DISK_FULL && model_node_is_lost(model->nodes[primary])) {
         text_print(text.text + len, sizeof text.text - len,
             "But don't let it rejoin before the slots are served, because it can be elected with "
             "older data. First ");
         return text;
     }
+    if (count > 1 && nodes[0] == primary)
+        len += text_print(text.text + len, sizeof text.text - len,
+            "Begin with the primary %s, and back it up before any of its replicas returns. ",
+            finding_node_name(model, primary).text);
     if (nodes[count - 1] != primary && recovery->copy != RECOVERY_NO_COPY &&
         model->nodes[recovery->replica]->figures.keys != 0)
         len += text_print(text.text + len, sizeof text.text - len,
-            "It can also be elected with older data when it returns, so first run SAVE on %s and "
+            "A replica can be elected with older data when it returns, so first run SAVE on %s and "
             "copy its RDB file. ",
             finding_node_name(model, recovery->replica).text);
     const char *race = recovery_advise_on_race(model, primary);
