@@ -315,15 +315,28 @@ static bool lost_keys_is_outdated(
                seen->offset >= replica->figures.offset);
 }
 
+/* Whether the node was promoted from the history in which it was last seen, although its predecessor
+ * had begun another one, as after a restart from an append-only file. */
+static bool lost_keys_has_missed_history(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const char *own = node->figures.replid2;
+    return !seen->is_replica && !seen->is_split && node->figures.second_offset > 0 &&
+           strcmp(own, seen->replid) != 0 && strcmp(node->figures.replid, seen->replid) != 0 &&
+           strcmp(own, node->last_seen.replid) == 0 &&
+           lost_keys_are_many(seen, seen->keys - node->last_seen.keys);
+}
+
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
  * to explain that. */
 static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
-    return seen != &node->last_seen && lost_keys_shared_offset(seen, node) >= 0 &&
-           lost_keys_are_many(seen, missing) &&
-           recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing;
+    return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
+           (lost_keys_has_missed_history(seen, node) ||
+               (lost_keys_shared_offset(seen, node) >= 0 &&
+                   recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing));
 }
 
 /* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of

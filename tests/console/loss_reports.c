@@ -300,7 +300,7 @@ Test(loss_reports, the_file_with_replaced_keys_is_named, VARIANT_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "second:", MORE_KEYS), 0);
 }
 
-Test(loss_reports, a_failover_that_loses_less_than_half_is_reported, CASE_TEST)
+static void lose_less_than_half(bool primary_restarts)
 {
     cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nappendonly yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
@@ -310,11 +310,25 @@ Test(loss_reports, a_failover_that_loses_less_than_half_is_reported, CASE_TEST)
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     cluster_fill(cluster, "new", 200);
+    if (primary_restarts) {
+        node_stop(primary);
+        node_restart(primary);
+    }
     slotctl("-p %d status", port);
     node_kill(primary);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     expect_found(port, "keys-lost", "warning", "has lost 200 of 1,200 keys, unless");
+}
+
+Test(loss_reports, a_failover_that_loses_less_than_half_is_reported, CASE_TEST)
+{
+    lose_less_than_half(false);
     cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_restart_before_a_failover_does_not_hide_the_loss, LONG_TEST)
+{
+    lose_less_than_half(true);
 }
 
 Test(loss_reports, nodes_that_share_their_files_are_reported, CASE_TEST)
