@@ -15,8 +15,8 @@ enum wait_state {
  * but not forever for a node that doesn't answer or a replica that can't connect. Returns the exit
  * code. */
 int wait_until_cluster_is(struct cli *cli, enum wait_state state, int64_t limit_ms);
-/* Waits until this replica has all writes that its primary had when the waiting began. Other nodes
- * may be down. */
+/* Waits until this replica has all writes that its primary had when the waiting began, and has
+ * finished any AOF rewrite. Other nodes may be down. */
 int wait_until_replica_is_synced(struct cli *cli, const struct node_id *replica, int64_t limit_ms);
 /* Polls all nodes of the model. These nodes, which are among its seeds, get a few seconds to accept
  * connections and load their data. Returns false if no node answers. */

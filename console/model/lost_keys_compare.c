@@ -315,8 +315,8 @@ static bool lost_keys_is_outdated(
                seen->offset >= replica->figures.offset);
 }
 
-/* Whether the node was promoted from the history in which it was last seen, although its predecessor
- * had begun another one, as after a restart from an append-only file. */
+/* Whether the node was promoted from the history in which it was last seen, although its
+ * predecessor had begun another one, as after a restart from an append-only file. */
 static bool lost_keys_has_missed_history(
     const struct model_last_seen *seen, const struct model_node *node)
 {
