@@ -110,53 +110,82 @@ bool plan_remove_check_members(const struct model *model, int node, struct error
     return true;
 }
 
-/* The primary that has to save before the node is emptied, because the node's files may be the only
+/* Whether `other` has the keys of the node's shard in memory. */
+static bool plan_remove_is_peer(const struct model *model, int index, int other)
+{
+    int primary = plan_primary_of(model, index);
+    return other != index && plan_primary_of(model, other) == primary &&
+           (other == primary ||
+               (model->nodes[other]->figures.link_up && !model_node_is_lost(model->nodes[other])));
+}
+
+/* The node's primary, or if that saves nothing, the sibling with the best persistence. */
+static int plan_remove_find_saver(const struct model *model, int index)
+{
+    int saver = plan_primary_of(model, index);
+    if (saver == MODEL_NOBODY || model_node_saving(model->nodes[saver]) != MODEL_SAVES_NOTHING)
+        return saver;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (plan_remove_is_peer(model, index, i) &&
+            model_node_saving(model->nodes[i]) > model_node_saving(model->nodes[saver]))
+            saver = i;
+    return saver;
+}
+
+/* The node that has to save before this one is emptied, because this one's files may be the only
  * ones with the shard's current keys; or MODEL_NOBODY. With repl-diskless-load, a full sync leaves
  * no RDB file on Redis and Valkey, and counts as no change. */
 static int plan_remove_find_unsaved(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    int primary = plan_primary_of(model, index);
-    if (!node->replica || primary == MODEL_NOBODY || model_node_is_lost(node) ||
-        model_node_saving(model->nodes[primary]) != MODEL_SAVES_RDB ||
-        !guard_check_save(model, primary, NULL))
+    int saver = plan_remove_find_saver(model, index);
+    if (!node->replica || saver == MODEL_NOBODY || model_node_is_lost(node) ||
+        model_node_saving(model->nodes[saver]) != MODEL_SAVES_RDB ||
+        !guard_check_save(model, saver, NULL))
         return MODEL_NOBODY;
-    const struct model_figures *its = &model->nodes[primary]->figures;
-    bool may_lack_file = !model_node_is_slotd(model->nodes[primary]) && its->saves == 0;
+    const struct model_figures *its = &model->nodes[saver]->figures;
+    bool may_lack_file = !model_node_is_slotd(model->nodes[saver]) && its->saves == 0;
     enum model_saving saving = model_node_saving(node);
     return its->keys > 0 &&
                    (saving == MODEL_SAVES_AOF || (saving == MODEL_SAVES_RDB && may_lack_file))
-               ? primary
+               ? saver
                : MODEL_NOBODY;
 }
 
-/* Whether the node is a replica, and the only node of its shard that is known to save its keys. */
-static bool plan_remove_has_only_files(const struct model *model, int index)
+/* INFO doesn't show whether a rewrite is the one that follows a full sync. */
+static bool plan_remove_may_lack_files(const struct model_node *node)
 {
-    int primary = plan_primary_of(model, index);
-    if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
-        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING)
-        return false;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (i != index && plan_primary_of(model, i) == primary &&
-            model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING &&
-            (i == primary || model->nodes[i]->figures.link_up))
-            return false;
-    return true;
+    const struct model_figures *figures = &node->figures;
+    return figures->aof > MODEL_AOF_OFF
+               ? figures->rewrite_pending || figures->rewrite_failed || figures->append_failed
+               : model_node_saving(node) == MODEL_SAVES_RDB && figures->save_failed;
 }
 
+/* If the node may have the only files of its shard: fails if another node should have some, too,
+ * and otherwise warns. */
 static bool plan_remove_check_files(
     struct plan *plan, const struct model *model, int index, bool accepts_loss, struct error *error)
 {
-    if (!plan_remove_has_only_files(model, index))
+    int primary = plan_primary_of(model, index), unfinished = MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
+        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING ||
+        plan_remove_find_unsaved(model, index) != MODEL_NOBODY)
         return true;
-    int primary = plan_primary_of(model, index);
-    if (model->nodes[primary]->figures.rewrite_pending && !accepts_loss &&
-        !model_node_is_lost(model->nodes[index]))
-        return error_set(error,
-            "%s may have the only files with the keys of its shard, because %s hasn't finished "
-            "writing its append-only file. Wait for that rewrite, or add --accept-loss",
-            finding_node_name(model, index).text, finding_node_name(model, primary).text);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!plan_remove_is_peer(model, index, i))
+            continue;
+        if (plan_remove_may_lack_files(model->nodes[i]))
+            unfinished = i;
+        else if (model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING)
+            return true;
+    }
+    if (unfinished != MODEL_NOBODY)
+        return accepts_loss || model_node_is_lost(model->nodes[index]) ||
+               error_set(error,
+                   "%s may have the only files with the keys of its shard, because %s is still "
+                   "writing its files, or has failed to. Repeat the command once that has "
+                   "succeeded (see slotctl check), or add --accept-loss",
+                   finding_node_name(model, index).text, finding_node_name(model, unfinished).text);
     plan_note(plan,
         "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
         "copy there, enable appendonly on %s first, and wait for its rewrite",

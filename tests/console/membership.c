@@ -664,3 +664,21 @@ Test(console_membership, replace_waits_for_the_append_only_file_of_the_new_node,
         "%s", slotctl_output);
     cr_expect_eq(node_info_number(node, "aof_rewrite_in_progress"), 0);
 }
+
+Test(console_membership, the_only_rdb_file_stays_while_the_primary_cannot_save, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "save 3600 1\n");
+    struct node *primary = cluster->nodes[0];
+    const char *file = node_path(primary, "dump.rdb"),
+               *command = scratch_printf(
+                   "-p %d --yes remove %d", node_port(primary), node_port(cluster->nodes[1]));
+    cluster_fill(cluster, "k", 10);
+    shell_run(5000, NULL, "rm -f %s && mkdir %s", file, file);
+    node_text(primary, "BGSAVE");
+    wait_until(20000, node_info_is(primary, "rdb_last_bgsave_status", "err"));
+    cr_expect(slotctl("%s", command) == 1 && slotctl_printed("may have the only files"), "%s",
+        slotctl_output);
+    shell_run(5000, NULL, "rmdir %s", file);
+    node_expect(primary, "OK", "SAVE");
+    cr_expect_eq(slotctl("%s", command), 0, "%s", slotctl_output);
+}
