@@ -214,6 +214,11 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             "redirected%s%s",
             plan->nodes[from].name, risk.text[0] != '\0' || !deletes_strays ? "; " : "",
             risk.text[0] != '\0' || deletes_strays ? risk.text : "nothing is lost");
+        if (model->nodes[replica]->figures.rewrite_pending)
+            plan_note(plan,
+                "warning: %s is rewriting its append-only file. If that rewrite follows a full "
+                "sync, a crash before it ends could lose the shard's keys, so it is safer to wait",
+                plan->nodes[to].name);
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
         struct error first;

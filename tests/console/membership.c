@@ -665,6 +665,18 @@ Test(console_membership, replace_waits_for_the_append_only_file_of_the_new_node,
     cr_expect_eq(node_info_number(node, "aof_rewrite_in_progress"), 0);
 }
 
+Test(console_membership, a_failover_warns_of_an_unfinished_append_only_file, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", 1000);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 100000 appendonly yes");
+    slotctl("-p %d failover %d --dry-run", node_port(replica), node_port(replica));
+    cr_expect(slotctl_printed("is rewriting its append-only file"), "%s", slotctl_output);
+    node_kill(replica);
+}
+
 Test(console_membership, the_only_rdb_file_stays_while_the_primary_cannot_save, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "save 3600 1\n");
