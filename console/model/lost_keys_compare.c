@@ -541,7 +541,8 @@ static struct model_event lost_keys_describe(
                    lost_keys_shared_offset(seen, node) >= 0 &&
                    lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
-    bool may_have_loaded = lost_keys_shared_offset(seen, node) < 0 &&
+    bool may_have_loaded = !lost_keys_has_missed_history(seen, node) &&
+                           lost_keys_shared_offset(seen, node) < 0 &&
                            seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     bool may_be_restored = node->figures.keys >= fate->lost && left == 0;
