@@ -292,13 +292,11 @@ static int replace_check(struct replacement *replacement)
             return cli_fail(cli, CLI_PROBLEM,
                 "%s %s. Recover its shard before you replace it; slotctl check shows how",
                 finding_node_name(model, request.node).text, finding_node_state(old).text);
-        struct finding_text risk =
-            replica_json_describe(model, model_find_address(model, &replacement->address),
-                model_find_id(model, &replacement->old));
+        int new_node = model_find_address(model, &replacement->address);
+        struct finding_text risk = replica_json_describe(model, new_node, request.node);
         int code = replace_check_data(replacement);
         if (code == CLI_DONE && risk.text[0] != '\0')
             cli_print(replacement->cli, "note: %s\n", risk.text);
-        int new_node = model_find_address(model, &replacement->address);
         if (code == CLI_DONE && new_node != MODEL_NOBODY && model->nodes[new_node]->no_failover)
             cli_announce(cli,
                 "warning: %s has cluster-replica-no-failover yes, perhaps from an interrupted run. "

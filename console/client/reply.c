@@ -3,6 +3,8 @@
 #include "common/address.h"
 #include "common/number.h"
 #include "common/slot.h"
+#include <stdio.h>
+#include <stdlib.h>
 
 bool reply_is_ok(const redisReply *reply)
 {
@@ -142,4 +144,12 @@ bool reply_time(const redisReply *reply, int64_t *ms)
 bool reply_is_failed_save(const redisReply *reply)
 {
     return reply_is_error(reply) && strstr(reply->str, "saving") != NULL;
+}
+
+int64_t reply_command_calls(struct bytes info, const char *command)
+{
+    char field[80];
+    snprintf(field, sizeof field, "\ncmdstat_%s:calls=", command);
+    const char *at = strstr(info.data, field);
+    return at != NULL ? strtoll(at + strlen(field), NULL, 10) : 0;
 }

@@ -21,6 +21,9 @@ bool reply_text(const redisReply *reply, struct bytes *text);
 /* Finds "name:value" in a reply to INFO or CLUSTER INFO. Returns false if there is no such line. */
 bool reply_field(struct bytes info, const char *name, struct bytes *value);
 int64_t reply_field_number(struct bytes info, const char *name, int64_t otherwise);
+/* How often a command was called, according to INFO commandstats; 0 if it isn't listed. The name is
+ * in lower case, and `info` must be followed by a NUL byte. */
+int64_t reply_command_calls(struct bytes info, const char *command);
 /* Takes the next "name=value" off a line of CLIENT LIST, which has spaces between them; false at
  * the line's end. */
 bool reply_next_client_field(struct bytes *line, struct bytes *name, struct bytes *value);

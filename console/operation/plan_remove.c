@@ -168,8 +168,7 @@ static bool plan_remove_check_files(
 {
     int primary = plan_primary_of(model, index), unfinished = MODEL_NOBODY;
     if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
-        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING ||
-        plan_remove_find_unsaved(model, index) != MODEL_NOBODY)
+        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING)
         return true;
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!plan_remove_is_peer(model, index, i))
@@ -203,11 +202,12 @@ bool plan_remove(
         !plan_remove_check(model, node, error))
         return false;
     bool is_risky = !plan_remove_check_members(model, node, accepts_loss ? NULL : error);
-    if ((is_risky && !accepts_loss) ||
-        !plan_remove_check_files(plan, model, node, accepts_loss, error))
+    if (is_risky && !accepts_loss)
+        return false;
+    int unsaved = plan_remove_find_unsaved(model, node);
+    if (unsaved == MODEL_NOBODY && !plan_remove_check_files(plan, model, node, accepts_loss, error))
         return false;
     int removed = plan_add_node(plan, model, node);
-    int unsaved = plan_remove_find_unsaved(model, node);
     if (unsaved != MODEL_NOBODY)
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))

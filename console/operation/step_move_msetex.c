@@ -6,16 +6,8 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/operation/step_move.h"
-#include <stdlib.h>
 
 enum { POLL_MS = 100 };
-
-static int64_t step_msetex_count_calls(struct bytes info)
-{
-    static const char field[] = "\ncmdstat_msetex:calls=";
-    const char *at = strstr(info.data, field);
-    return at != NULL ? strtoll(at + strlen(field), NULL, 10) : 0;
-}
 
 /* It would be no safer to leave slots open. */
 static bool step_msetex_must_finish(const struct operation *operation)
@@ -43,7 +35,7 @@ void step_msetex_begin(struct operation *operation, struct bytes info)
     struct bytes version;
     if (!reply_field(info, "valkey_version", &version))
         return;
-    msetex->calls = step_msetex_count_calls(info);
+    msetex->calls = reply_command_calls(info, "msetex");
     msetex->is_watched = msetex->calls == 0 || step_msetex_must_finish(operation);
     if (!msetex->is_watched)
         step_msetex_refuse(operation);
@@ -52,7 +44,7 @@ void step_msetex_begin(struct operation *operation, struct bytes info)
 void step_msetex_compare(struct operation *operation, struct bytes info)
 {
     struct step_move *move = operation->move;
-    int64_t calls = step_msetex_count_calls(info);
+    int64_t calls = reply_command_calls(info, "msetex");
     if (!move->msetex.is_watched || calls == 0 || calls == move->msetex.calls ||
         operation->report.outcome != OPERATION_RUNNING)
         return;
