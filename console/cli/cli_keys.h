@@ -74,8 +74,7 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
 /* Bytes of the largest payload that all primaries accept. They close the connection if they get a
  * larger one. */
 uint64_t cli_keys_find_largest(struct cli *cli);
-/* Whether they accept this name beside such a payload, according to the last call of that
- * function. */
+/* Whether a key's name and payload together fit the limits that cli_keys_find_largest has read. */
 bool cli_keys_name_fits(const struct cli *cli, struct bytes name, size_t payload_len);
 /* Counts a key with too large a payload as refused. */
 void cli_keys_refuse_large(

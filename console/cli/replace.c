@@ -299,8 +299,8 @@ static int replace_check(struct replacement *replacement)
             cli_print(replacement->cli, "note: %s\n", risk.text);
         if (code == CLI_DONE && new_node != MODEL_NOBODY && model->nodes[new_node]->no_failover)
             cli_announce(cli,
-                "warning: %s has cluster-replica-no-failover yes, perhaps from an interrupted run. "
-                "Set it to no afterwards, or the node will never take over automatically",
+                "warning: %s has cluster-replica-no-failover enabled, possibly by an interrupted "
+                "run. Disable it after this command, or the node won't take over automatically",
                 finding_node_name(model, new_node).text);
         return code;
     }

@@ -149,7 +149,7 @@ static void findings_warn_of_election(
     size_t len = strlen(finding->advice);
     if (model_node_is_lost(model->nodes[primary]))
         text_print(finding->advice + len, sizeof finding->advice - len,
-            ". The advice for its shard's slots comes first: while %s is down, this node can be "
+            ". Follow the advice for slots-not-served first: while %s is down, this node can be "
             "elected with older data",
             finding_node_name(model, primary).text);
     else if (recovery_may_be_running(node) && recovery_may_run(model, node, "valkey"))

@@ -80,7 +80,8 @@ static bool findings_has_candidate(const struct model *model, int shard)
     return false;
 }
 
-static bool findings_warn_of(const struct findings *findings, const struct model_node *node)
+static bool findings_have_warning_for(
+    const struct findings *findings, const struct model_node *node)
 {
     for (size_t i = 0; i < findings->total; i++)
         if (findings->items[i]->severity != FINDING_NOTE &&
@@ -100,7 +101,7 @@ static void findings_find_no_failover(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (!node->no_failover || node->shard < 0 || !finding_has_figures(node) ||
-            (node->replica ? !node->figures.link_up || findings_warn_of(findings, node)
+            (node->replica ? !node->figures.link_up || findings_have_warning_for(findings, node)
                            : !findings_has_candidate(model, -1)))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,

@@ -172,7 +172,7 @@ bool guard_check_other_members(
 }
 
 /* Between two replication histories, only the user can tell which is the right one. */
-static bool guard_is_open_choice(
+static bool guard_allows_either_replica(
     const struct model *model, int primary, const struct recovery *chosen, int best)
 {
     return recovery_has_diverged(model, primary, chosen->replica, best) ||
@@ -217,7 +217,7 @@ bool guard_check_take_over(
         return false;
     /* A full copy of a primary that has lost its keys is worth less than any older one. */
     if (best.replica != MODEL_NOBODY &&
-        !guard_is_open_choice(model, primary, &recovery, best.replica) &&
+        !guard_allows_either_replica(model, primary, &recovery, best.replica) &&
         (!recovery_is_last_copy(model, request->node) ||
             recovery_is_last_copy(model, best.replica)) &&
         recovery_has_more(model, primary, best.replica, request->node))

@@ -149,7 +149,7 @@ struct model_figures {
     bool loaded_nothing;    /* slotd has loaded no keys, and has had no full sync */
     bool rewrite_pending;   /* an AOF rewrite is running or scheduled */
     bool has_no_aof_base;   /* aof_base_size is 0 */
-    bool has_small_aof;     /* the requests since the start can explain its size */
+    bool has_small_aof;     /* aof_current_size is under twice total_net_input_bytes */
     int64_t second_offset;  /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */

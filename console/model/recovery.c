@@ -436,7 +436,7 @@ static const struct model_node *recovery_find_diverged(
 
 /* Whether a node that is down was seen as a last copy, or with far more keys than the replica, in a
  * history that the replica doesn't continue. */
-static bool recovery_had_diverged(
+static bool recovery_was_seen_diverged(
     const struct model *model, const struct model_node *lost, const struct model_node *replica)
 {
     struct model_last_seen known = recovery_last_known(lost);
@@ -611,7 +611,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     for (unsigned r = 0;
          r < lost_count && recovery.copy == RECOVERY_FULL_COPY && model_node_is_lost(node); r++) {
-        if (recovery_had_diverged(model, model->nodes[lost[r]], model->nodes[replica])) {
+        if (recovery_was_seen_diverged(model, model->nodes[lost[r]], model->nodes[replica])) {
             recovery.lost_has_more = true;
             recovery.lost_replica = lost[r];
         }

@@ -201,7 +201,7 @@ struct finding_text recovery_describe_loss(
         recovery->undoes_writes
             ? "all writes that %s has accepted since the replica was last connected are lost"
         : recovery->copy != RECOVERY_NO_COPY && recovery->diverged != NULL
-            ? "any keys and newer values that only that replica or %s has are lost"
+            ? "any data that exists only on that replica or on %s is lost"
             : losses[recovery->copy],
         name.text);
     int rival = majority_find_cut_off_replica(model, primary);
@@ -568,9 +568,9 @@ static const char *recovery_advise_on_race(const struct model *model, int primar
     for (unsigned r = 0; r < count; r++)
         running += recovery_may_be_running(model->nodes[lost[r]]);
     return running > 1
-               ? "Several replicas don't answer, and one with older data can be elected when they "
-                 "return. If they are running, first block their connections to the other nodes, "
-                 "then get them to answer, run SAVE on each and copy its RDB file"
+               ? "Several replicas are unresponsive, and an outdated one could be elected when "
+                 "they return. If they are still running, first block their connections to the "
+                 "other nodes. Then resume them, run SAVE on each, and copy the RDB files"
                : "";
 }
 
@@ -623,7 +623,7 @@ static struct recovery_backup recovery_advise_on_unreachable(
     }
     if (count > 1 && nodes[0] == primary)
         len += text_print(text.text + len, sizeof text.text - len,
-            "Begin with the primary %s, and back it up before any of its replicas returns. ",
+            "Bring the primary %s back first, and back it up before any of its replicas returns. ",
             finding_node_name(model, primary).text);
     if (nodes[count - 1] != primary && recovery->copy != RECOVERY_NO_COPY &&
         model->nodes[recovery->replica]->figures.keys != 0)
@@ -632,8 +632,9 @@ static struct recovery_backup recovery_advise_on_unreachable(
             "copy its RDB file. ",
             finding_node_name(model, recovery->replica).text);
     const char *race = recovery_advise_on_race(model, primary);
-    text_print(text.text + len, sizeof text.text - len, "%s, and repeat slotctl check. Otherwise, ",
-        race[0] != '\0' ? race : "If you can, get the unreachable node to answer again");
+    text_print(text.text + len, sizeof text.text - len, "%s%s repeat slotctl check. Otherwise, ",
+        race[0] != '\0' ? race : "If you can, get the unreachable node to answer again",
+        race[0] != '\0' ? ". After that," : ", and");
     return text;
 }
 

@@ -21,9 +21,8 @@ static const char *const move_record_deleting[] = { "del", "unlink", "pop", "rem
     "flush", "trim", "expire", "getex", "hsetex", "interstore", "unionstore", "diffstore",
     "rangestore", "searchstore", "georadius", "sort", "bitop", "json.forget", "json.merge" };
 
-/* Parts of the names that match those, although the commands delete no keys: PEXPIRETIME, SORT_RO,
- * subcommands such as SCRIPT FLUSH and XGROUP DELCONSUMER, and the commands of streams, which may
- * be empty. */
+/* Exceptions to the list above. These commands delete no keys: PEXPIRETIME, SORT_RO, subcommands
+ * such as SCRIPT FLUSH, and stream commands, because an empty stream keeps its key. */
 static const char *const move_record_harmless[] = { "expiretime", "_ro", "|", "xdel", "xackdel",
     "xtrim" };
 

@@ -94,8 +94,8 @@ void plan_add_replicate(struct plan *plan, const struct model *model, int node, 
             "if %s fails during the copy, %s can take over without its keys%s: make a backup first",
             plan->nodes[peer].name, plan->nodes[node].name,
             changes_primary ? ""
-                            : ", provided that its cluster-replica-validity-factor is 0, which "
-                              "slotctl can't read");
+                            : " (only with cluster-replica-validity-factor 0; slotctl can't read "
+                              "that setting)");
 }
 
 void plan_add_sync(struct plan *plan, int node, int peer)

@@ -161,8 +161,8 @@ static bool plan_remove_may_lack_files(const struct model_node *node)
                : model_node_saving(node) == MODEL_SAVES_RDB && figures->save_failed;
 }
 
-/* If the node may have the only files of its shard: fails if another node should have some, too,
- * and otherwise warns. */
+/* Checks that the shard's keys will remain on disk. Fails if the other nodes haven't finished
+ * saving, and only warns if none is configured to save. */
 static bool plan_remove_check_files(
     struct plan *plan, const struct model *model, int index, bool accepts_loss, struct error *error)
 {
@@ -181,9 +181,9 @@ static bool plan_remove_check_files(
     if (unfinished != MODEL_NOBODY)
         return accepts_loss || model_node_is_lost(model->nodes[index]) ||
                error_set(error,
-                   "%s may have the only files with the keys of its shard, because %s is still "
-                   "writing its files, or has failed to. Repeat the command once that has "
-                   "succeeded (see slotctl check), or add --accept-loss",
+                   "%s may have the only files with its shard's keys: saving on %s is still in "
+                   "progress or has failed. Try again after it has succeeded (see slotctl check), "
+                   "or add --accept-loss",
                    finding_node_name(model, index).text, finding_node_name(model, unfinished).text);
     plan_note(plan,
         "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
@@ -214,7 +214,8 @@ bool plan_remove(
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
     else if (model_node_responds(model->nodes[node]))
         plan_note(plan,
-            "warning: %s is running, but counts as failed, so it isn't reset. Stop it afterwards",
+            "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
+            "afterwards",
             plan->nodes[removed].name);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);
     plan_add_members(plan, model, false);

@@ -80,8 +80,9 @@ static const struct {
     [PLAN_TLS_FINISH] = { "tls-finish", "%n refuses nodes that don't have tls-cluster %v" },
     [PLAN_LOGIN] = { "login", "%n gets the password of its primary %p (masterauth)" },
     [PLAN_BAR_ELECTION] = { "bar-election",
-        "%n gets cluster-replica-no-failover yes until it is in sync" },
-    [PLAN_ALLOW_ELECTION] = { "allow-election", "%n gets cluster-replica-no-failover no" },
+        "set cluster-replica-no-failover to yes on %n until it is in sync" },
+    [PLAN_ALLOW_ELECTION] = { "allow-election",
+        "set cluster-replica-no-failover back to no on %n" },
     [PLAN_SYNC] = { "sync", "wait until %n is in sync with %p" },
 };
 

@@ -1,5 +1,5 @@
 /* Keeps a replica from being elected until it has the data of its new primary: see
- * plan_add_replicate. If the operation ends before that, the replica must stay that way. */
+ * plan_add_replicate. If the operation ends before that, failover stays disabled. */
 #include "console/client/reply.h"
 #include "console/model/permission.h"
 #include "console/operation/step.h"
@@ -38,8 +38,8 @@ void step_election_report(struct operation *operation)
     for (int i = 0; i < (int)operation->plan.node_count; i++)
         if (operation->plan.nodes[i].is_barred)
             step_log(operation,
-                "warning: %s keeps cluster-replica-no-failover yes until it restarts; without "
-                "that, it can be elected before it has the keys. Once it is in sync, run CONFIG "
-                "SET cluster-replica-no-failover no on it",
+                "warning: %s keeps cluster-replica-no-failover yes so that it can't be elected "
+                "before it has the keys. A restart clears this setting. Once the replica is in "
+                "sync, re-enable failover with CONFIG SET cluster-replica-no-failover no",
                 step_node_name(operation, i));
 }

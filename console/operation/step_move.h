@@ -250,7 +250,7 @@ struct step_move {
     int64_t named_at;         /* wall clock when the names were last set; 0: never */
     unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
     unsigned name_losses;     /* these, plus closed connections, at named_at */
-    bool hides_expiry;        /* the source refuses PEXPIRETIME */
+    bool denies_pexpiretime;  /* the source refuses PEXPIRETIME */
     bool has_lowered_expiry;  /* of a key, and the user has been told */
     struct move_replicas replicas;
     struct move_crossing crossing;

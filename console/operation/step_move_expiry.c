@@ -65,8 +65,8 @@ static void step_expiry_on_time(
 {
     struct moving_slot *slot = context;
     struct bytes key = slot->argv[slot->expiry.next++];
-    if (permission_is_denial(reply) && !operation->move->hides_expiry) {
-        operation->move->hides_expiry = true;
+    if (permission_is_denial(reply) && !operation->move->denies_pexpiretime) {
+        operation->move->denies_pexpiretime = true;
         step_log(operation,
             "warning: %s refuses PEXPIRETIME. If any keys expire close to 2^63-1 ms, MIGRATE can "
             "lose them",
@@ -85,7 +85,7 @@ void step_expiry_protect(
     const struct step_move *move = slot->operation->move;
     const struct model_node *source = step_node_in_model(slot->operation, move->source),
                             *target = step_node_in_model(slot->operation, move->target);
-    if (move->hides_expiry || (target != NULL && model_node_is_slotd(target)) ||
+    if (move->denies_pexpiretime || (target != NULL && model_node_is_slotd(target)) ||
         (source != NULL && (model_node_is_slotd(source) || source->figures.expires == 0))) {
         done(slot, NULL);
         return;

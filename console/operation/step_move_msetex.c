@@ -22,8 +22,8 @@ static void step_msetex_refuse(struct operation *operation)
         return;
     text_print(move->failure, sizeof move->failure,
         "%s has clients that use MSETEX. Valkey doesn't redirect that command, so a move can lose "
-        "their writes. Stop these clients until the move has finished, and run CONFIG RESETSTAT on "
-        "that node",
+        "their writes. Stop these clients, run CONFIG RESETSTAT on the node, and try again. "
+        "Restart the clients after the move",
         step_node_name(operation, move->source));
     move->failing = true;
     move->failed_at = move->source;
