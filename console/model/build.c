@@ -206,6 +206,7 @@ bool model_build_view(
             node->member && node->has_view && build_changes_members(model, &node->view, &view);
         build_find_outdated(model, &node->view, &view);
     }
+    model_view_track_links(&view, &node->view);
     model_view_free(&node->view);
     node->view = view;
     node->has_view = true;

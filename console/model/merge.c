@@ -219,7 +219,7 @@ static struct opinions merge_count_opinions(
         const struct model_view_line *line = model_find_line(model, (int)i, index);
         if (line != NULL) {
             opinions.knowing++;
-            opinions.connected += line->node->connected;
+            opinions.connected += model_node_is_linked(model->nodes[index], line);
             opinions.pfail += (line->node->flags & NODE_PFAIL) != 0;
             opinions.fail += (line->node->flags & NODE_FAIL) != 0;
         }

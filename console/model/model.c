@@ -76,7 +76,7 @@ enum model_opinion model_opinion(const struct model *model, int from, int about,
     return line->node->flags & NODE_FAIL        ? MODEL_THINKS_FAIL
            : line->node->flags & NODE_PFAIL     ? MODEL_THINKS_PFAIL
            : line->node->flags & NODE_HANDSHAKE ? MODEL_THINKS_HANDSHAKE
-           : !line->node->connected             ? MODEL_THINKS_NO_LINK
+           : !model_node_is_linked(other, line) ? MODEL_THINKS_NO_LINK
                                                 : MODEL_THINKS_OK;
 }
 

@@ -288,3 +288,8 @@ int64_t model_node_count_strays(const struct model_node *node, const struct slot
         keys += slot_set_has(slots, node->strays[i].slot) ? node->strays[i].keys : 0;
     return keys;
 }
+
+bool model_node_is_linked(const struct model_node *node, const struct model_view_line *line)
+{
+    return line->node->connected && !(line->was_disconnected && node->contact == MODEL_PORT_CLOSED);
+}

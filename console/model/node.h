@@ -439,5 +439,8 @@ bool model_node_may_misplace_keys(const struct model_node *node);
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */
 const char *model_health_text(enum model_health health);
+/* Whether another node's line about this one shows a bus connection. Redis also reports "connected"
+ * during each attempt to reconnect to a process that has exited. */
+bool model_node_is_linked(const struct model_node *node, const struct model_view_line *line);
 
 #endif

@@ -302,6 +302,16 @@ bool model_view_equal(const struct model_view *a, const struct model_view *b)
     return a->move_count == 0 || memcmp(a->moves, b->moves, a->move_count * sizeof *a->moves) == 0;
 }
 
+void model_view_track_links(struct model_view *view, const struct model_view *previous)
+{
+    for (size_t i = 0; i < view->line_count && previous->line_count > 0; i++) {
+        struct model_view_line *line = &view->lines[i];
+        const struct model_view_line *old = model_view_find(previous, &line->node->id, i);
+        line->was_disconnected = old != NULL && old->pong_received == line->pong_received &&
+                                 (old->was_disconnected || !old->node->connected);
+    }
+}
+
 bool model_view_has_move(const struct model_view *view, unsigned slot)
 {
     for (size_t i = 0; i < view->move_count; i++)

@@ -28,6 +28,7 @@ struct model_view_node {
 struct model_view_line {
     const struct model_view_node *node;
     int64_t pong_received; /* milliseconds since 1970; 0: never (or the node itself) */
+    bool was_disconnected; /* in an earlier view, and there has been no pong since */
 };
 
 struct model_view {
@@ -42,6 +43,8 @@ struct model_view {
 /* Reads an answer to CLUSTER NODES. On failure nothing is allocated. */
 bool model_view_parse(struct bytes text, struct model_view *view, struct error *error);
 void model_view_free(struct model_view *view); /* and zeroes it */
+/* Sets was_disconnected in each line, from the same node's previous view, which may be zeroed. */
+void model_view_track_links(struct model_view *view, const struct model_view *previous);
 /* The slots that the view shows for that ID; none if the node doesn't know it. */
 struct slot_set model_view_slots(const struct model_view *view, const struct node_id *id);
 /* The line with that ID; NULL: the node doesn't know it. `guess`: the index where it probably is;

@@ -627,3 +627,29 @@ Test(console_recovery, no_slots_move_from_or_to_a_primary_whose_replica_is_the_l
     expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, reason);
     expect_plan_refused(plan_remove(model, empty, false, &plan, &error), &error, reason);
 }
+
+static bool seems_to_run(const char *link, int pong_ms)
+{
+    const char *view = scratch_printf("%s 127.0.0.1:7001@17001 master - 0 %lld 1 %s 0-16383\n"
+                                      "%s 127.0.0.1:7002@17002 myself,slave %s 0 0 1 connected\n",
+        fake_cluster_id(0), 1700000010000LL + pong_ms, link, fake_cluster_id(1),
+        fake_cluster_id(0));
+    model_build_view(model, (int)model->node_count - 1, bytes_of(view), 1000, 1700000020000);
+    fake_cluster_update(model);
+    fake_cluster_silence(model, 7001);
+    int primary = fake_cluster_find(model, 7001);
+    bool has_ended = recovery_find(model, primary, MODEL_NOBODY).has_ended;
+    cr_expect_neq(model->nodes[primary]->seems_alive, has_ended);
+    return !has_ended;
+}
+
+Test(console_recovery, a_connection_attempt_is_no_sign_of_life)
+{
+    model_build_clear(model);
+    fake_cluster_add(model, "127.0.0.1", 7002);
+    cr_expect(seems_to_run("connected", 0));
+    cr_expect_not(seems_to_run("disconnected", 0));
+    cr_expect_not(seems_to_run("connected", 0));
+    cr_expect_not(seems_to_run("connected", 0));
+    cr_expect(seems_to_run("connected", 1));
+}
