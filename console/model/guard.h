@@ -83,6 +83,24 @@ bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 
+/* Whether `other` is the replica's primary, or a sibling that is connected to it. */
+bool guard_has_same_keys(const struct model *model, int replica, int other);
+/* The best files that such a node has. They count as safe if the replica itself has nothing on disk
+ * to lose, or is no replica. */
+struct guard_files {
+    enum guard_files_state {
+        GUARD_FILES_NONE, /* no such node is known to save its keys */
+        GUARD_FILES_FAILED,
+        GUARD_FILES_REWRITING,
+        GUARD_FILES_SAFE,
+    } state;
+    int node; /* may be MODEL_NOBODY, unless saving has failed or is in progress */
+};
+struct guard_files guard_find_files(const struct model *model, int replica);
+/* For a reset, in addition to GUARD_DISCARD: fails if the replica is running, and the other nodes
+ * are configured to save, but haven't succeeded yet. */
+bool guard_check_files(const struct model *model, int replica, struct error *error);
+
 /* Two primaries that claim the same slot in separate clusters, and a node that knows both. While
  * the model has such a pair, the guard permits nothing. MODEL_NOBODY: there is no such node. */
 struct guard_strangers {

@@ -110,15 +110,6 @@ bool plan_remove_check_members(const struct model *model, int node, struct error
     return true;
 }
 
-/* Whether `other` has the keys of the node's shard in memory. */
-static bool plan_remove_is_peer(const struct model *model, int index, int other)
-{
-    int primary = plan_primary_of(model, index);
-    return other != index && plan_primary_of(model, other) == primary &&
-           (other == primary ||
-               (model->nodes[other]->figures.link_up && !model_node_is_lost(model->nodes[other])));
-}
-
 /* The node's primary, or if that saves nothing, the sibling with the best persistence. */
 static int plan_remove_find_saver(const struct model *model, int index)
 {
@@ -126,7 +117,7 @@ static int plan_remove_find_saver(const struct model *model, int index)
     if (saver == MODEL_NOBODY || model_node_saving(model->nodes[saver]) != MODEL_SAVES_NOTHING)
         return saver;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (plan_remove_is_peer(model, index, i) &&
+        if (guard_has_same_keys(model, index, i) &&
             model_node_saving(model->nodes[i]) > model_node_saving(model->nodes[saver]))
             saver = i;
     return saver;
@@ -152,44 +143,15 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
                : MODEL_NOBODY;
 }
 
-/* INFO doesn't show whether a rewrite is the one that follows a full sync. */
-static bool plan_remove_may_lack_files(const struct model_node *node)
+static void plan_remove_note_files(struct plan *plan, const struct model *model, int index)
 {
-    const struct model_figures *figures = &node->figures;
-    return figures->aof > MODEL_AOF_OFF
-               ? figures->rewrite_pending || figures->rewrite_failed || figures->append_failed
-               : model_node_saving(node) == MODEL_SAVES_RDB && figures->save_failed;
-}
-
-/* Checks that the shard's keys will remain on disk. Fails if the other nodes haven't finished
- * saving, and only warns if none is configured to save. */
-static bool plan_remove_check_files(
-    struct plan *plan, const struct model *model, int index, bool accepts_loss, struct error *error)
-{
-    int primary = plan_primary_of(model, index), unfinished = MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || primary == index || model->nodes[primary]->figures.keys <= 0 ||
-        model_node_saving(model->nodes[index]) <= MODEL_SAVES_NOTHING)
-        return true;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (!plan_remove_is_peer(model, index, i))
-            continue;
-        if (plan_remove_may_lack_files(model->nodes[i]))
-            unfinished = i;
-        else if (model_node_saving(model->nodes[i]) > MODEL_SAVES_NOTHING)
-            return true;
-    }
-    if (unfinished != MODEL_NOBODY)
-        return accepts_loss || model_node_is_lost(model->nodes[index]) ||
-               error_set(error,
-                   "%s may have the only files with its shard's keys: saving on %s is still in "
-                   "progress or has failed. Try again after it has succeeded (see slotctl check), "
-                   "or add --accept-loss",
-                   finding_node_name(model, index).text, finding_node_name(model, unfinished).text);
-    plan_note(plan,
-        "warning: no other node in the shard of %s is known to save its keys to disk. To keep a "
-        "copy there, enable appendonly on %s first, and wait for its rewrite",
-        finding_node_name(model, index).text, finding_node_name(model, primary).text);
-    return true;
+    if (guard_find_files(model, index).state == GUARD_FILES_NONE)
+        plan_note(plan,
+            "warning: no other node in the shard of %s is known to save its keys to disk. To keep "
+            "a "
+            "copy there, enable appendonly on %s first, and wait for its rewrite",
+            finding_node_name(model, index).text,
+            finding_node_name(model, plan_primary_of(model, index)).text);
 }
 
 bool plan_remove(
@@ -205,8 +167,11 @@ bool plan_remove(
     if (is_risky && !accepts_loss)
         return false;
     int unsaved = plan_remove_find_unsaved(model, node);
-    if (unsaved == MODEL_NOBODY && !plan_remove_check_files(plan, model, node, accepts_loss, error))
-        return false;
+    struct error risk;
+    bool risks_files = unsaved == MODEL_NOBODY && !guard_check_files(model, node, &risk);
+    if (risks_files && !accepts_loss)
+        return error_set(error, "%s, or add --accept-loss", risk.text);
+    plan_remove_note_files(plan, model, node);
     int removed = plan_add_node(plan, model, node);
     if (unsaved != MODEL_NOBODY)
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
@@ -242,7 +207,9 @@ bool plan_remove(
             "don't reuse the node's address until every unreachable member is removed, or is back "
             "and has run CLUSTER FORGET %s: with Redis, a shard could lose all its keys",
             model->nodes[node]->id.text);
-    plan->steps[0].accepts_loss = is_risky || (accepts_loss && unsaved != MODEL_NOBODY);
+    for (size_t i = 0; i < plan->step_count; i++)
+        plan->steps[i].accepts_loss =
+            accepts_loss && (is_risky || risks_files || unsaved != MODEL_NOBODY);
     /* See plan_add_new_id. It comes last, so that an interrupted run still finds the node. */
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);

@@ -114,7 +114,9 @@ static bool step_guard_permits(
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }
-    return guard_permits(operation->options.model, &request, error);
+    return guard_permits(operation->options.model, &request, error) &&
+           (step->kind != PLAN_RESET || step->accepts_loss ||
+               guard_check_files(operation->options.model, request.node, error));
 }
 
 void step_guard_refuse(struct operation *operation, const char *why)
@@ -160,6 +162,19 @@ static void step_guard_end(struct operation *operation, const char *refusal)
 
 static void step_guard_count(struct operation *operation);
 
+/* A routine AOF rewrite shouldn't stop an operation that has begun. */
+static bool step_guard_may_retry(const struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    bool awaits_rewrite =
+        step->kind == PLAN_RESET &&
+        guard_find_files(operation->options.model, step_node_index(operation, step->node)).state ==
+            GUARD_FILES_REWRITING;
+    return !operation->cancelling && (operation->guard.polls < STEP_TRIES ||
+                                         (awaits_rewrite && operation->guard.polls * STEP_RETRY_MS <
+                                                                operation->options.wait_ms));
+}
+
 static void step_guard_decide(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
@@ -171,7 +186,7 @@ static void step_guard_decide(struct operation *operation)
         step_done(operation); /* it has left, and may belong to another cluster by now */
     else if (step_guard_permits(operation, step, &error))
         step_guard_end(operation, NULL);
-    else if (operation->guard.polls < STEP_TRIES && !operation->cancelling)
+    else if (step_guard_may_retry(operation))
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
         step_guard_end(operation, error.text);

@@ -685,9 +685,14 @@ Test(console_membership, the_only_rdb_file_stays_while_the_primary_cannot_save, 
                *command = scratch_printf(
                    "-p %d --yes remove %d", node_port(primary), node_port(cluster->nodes[1]));
     cluster_fill(cluster, "k", 10);
+    node_expect(primary, "OK", "SAVE");
+    slotctl_hold(
+        scratch_printf("-p %d remove %d", node_port(primary), node_port(cluster->nodes[1])));
     shell_run(5000, NULL, "rm -f %s && mkdir %s", file, file);
     node_text(primary, "BGSAVE");
     wait_until(20000, node_info_is(primary, "rdb_last_bgsave_status", "err"));
+    cr_assert(
+        slotctl_release() == 1 && slotctl_printed("may have the only files"), "%s", slotctl_output);
     cr_expect(slotctl("%s", command) == 1 && slotctl_printed("may have the only files"), "%s",
         slotctl_output);
     shell_run(5000, NULL, "rmdir %s", file);

@@ -1,0 +1,49 @@
+/* A replica that is reset loses its data files. If no other node of the shard has complete ones at
+ * that moment, a single crash loses every key. */
+#include "console/model/guard.h"
+
+bool guard_has_same_keys(const struct model *model, int replica, int other)
+{
+    int primary = guard_primary_of(model, replica);
+    const struct model_node *node = model->nodes[other];
+    return other == primary || (other != replica && guard_primary_of(model, other) == primary &&
+                                   node->figures.link_up && !model_node_is_lost(node));
+}
+
+/* INFO doesn't show whether a rewrite is the one that follows a full sync. */
+static enum guard_files_state guard_files_of(const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    bool has_aof = figures->aof > MODEL_AOF_OFF;
+    if (has_aof ? figures->rewrite_failed || figures->append_failed
+                : model_node_saving(node) == MODEL_SAVES_RDB && figures->save_failed)
+        return GUARD_FILES_FAILED;
+    if (has_aof && figures->rewrite_pending)
+        return GUARD_FILES_REWRITING;
+    return model_node_saving(node) > MODEL_SAVES_NOTHING ? GUARD_FILES_SAFE : GUARD_FILES_NONE;
+}
+
+struct guard_files guard_find_files(const struct model *model, int replica)
+{
+    int primary = guard_primary_of(model, replica);
+    if (primary == MODEL_NOBODY || model->nodes[primary]->figures.keys <= 0 ||
+        model_node_saving(model->nodes[replica]) <= MODEL_SAVES_NOTHING)
+        return (struct guard_files){ GUARD_FILES_SAFE, MODEL_NOBODY };
+    struct guard_files best = { GUARD_FILES_NONE, MODEL_NOBODY };
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (guard_has_same_keys(model, replica, i) && guard_files_of(model->nodes[i]) > best.state)
+            best = (struct guard_files){ guard_files_of(model->nodes[i]), i };
+    return best;
+}
+
+bool guard_check_files(const struct model *model, int replica, struct error *error)
+{
+    struct guard_files files = guard_find_files(model, replica);
+    return files.state == GUARD_FILES_SAFE || files.state == GUARD_FILES_NONE ||
+           model_node_is_lost(model->nodes[replica]) ||
+           error_set(error, "%s may have the only files with its shard's keys: %s %s",
+               finding_node_name(model, replica).text, finding_node_name(model, files.node).text,
+               files.state == GUARD_FILES_FAILED
+                   ? "has failed to save them. Repair that first (see slotctl check)"
+                   : "is rewriting its append-only file. Try again when it has finished");
+}
