@@ -121,29 +121,37 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     return true;
 }
 
+static struct polled_slots lost_keys_poll_slots(
+    const struct model *model, const struct model_shard *shard)
+{
+    return (struct polled_slots){ shard->slot_count,
+        model->nodes[shard->primary]->view.move_count > 0 };
+}
+
 /* If slots were leaving the shard, the missing keys may have moved with them. The loss is then only
  * a warning, unless the shard has lost all its keys and kept at least half of its slots. */
-static void lost_keys_log(struct model *model, const struct model_shard *shard,
-    struct model_shard_keys *had, struct polled_slots now)
+struct model_event lost_keys_describe_pending(
+    const struct model *model, const struct model_shard *shard)
 {
-    struct model_event *loss = &had->loss;
-    struct polled_slots then = had->slots[1];
+    const struct model_shard_keys *had = &model->shard_keys[shard->number];
+    struct model_event loss = had->loss;
+    struct polled_slots then = had->slots[1], now = lost_keys_poll_slots(model, shard);
     struct format lost, all;
     const char *doubt =
-        loss->severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
+        loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
     if (had->missing > 0 && (now.count < then.count || now.are_open || then.are_open)) {
         doubt = ", unless they had just moved to other shards";
         if (had->missing < had->seen.keys || 2 * now.count < then.count)
-            loss->severity = MODEL_NEUTRAL;
+            loss.severity = MODEL_NEUTRAL;
     }
     if (had->missing > 0)
-        text_print(loss->text, sizeof loss->text, "shard %s has lost %s of %s%s: %s %s",
+        text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s",
             shard->letter, format_count(&lost, had->missing), format_keys(&all, had->seen.keys),
             doubt, finding_node_name(model, shard->primary).text,
             node_id_equal(&had->primary, &model->nodes[shard->primary]->id)
                 ? "was restarted without them"
                 : "took over without them");
-    model_log_copy(&model->log, loss);
+    return loss;
 }
 
 void lost_keys_find(struct model *model, int64_t now, int64_t wall)
@@ -157,7 +165,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             primary->figures.loading || primary->figures.replica || primary->run_id[0] == '\0')
             continue;
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
-        struct polled_slots slots = { shard->slot_count, primary->view.move_count > 0 };
+        struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (!same && !slept && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
@@ -168,8 +176,9 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
                 had->missing_since = now;
             if (now - had->missing_since < LOST_KEYS_SETTLE_MS)
                 continue;
-            had->loss.wall = wall;
-            lost_keys_log(model, shard, had, slots);
+            struct model_event loss = lost_keys_describe_pending(model, shard);
+            loss.wall = wall;
+            model_log_copy(&model->log, &loss);
         }
         bool is_new_poll = had->seen_at != primary->figures_at;
         struct polled_slots last = is_new_poll ? slots : had->slots[0];

@@ -17,6 +17,9 @@ bool lost_keys_are_in_doubt(const struct model *model);
 /* The keys that this shard is missing, but that aren't logged as lost yet. 0 if clients may have
  * deleted them. */
 int64_t lost_keys_count_pending(const struct model *model, const struct model_shard *shard);
+/* The event that will be logged for a shard that is in doubt and has a primary. */
+struct model_event lost_keys_describe_pending(
+    const struct model *model, const struct model_shard *shard);
 
 enum lost_keys_result {
     LOST_KEYS_NONE,       /* or none that is distinguishable from deletions by clients */

@@ -1,14 +1,15 @@
-/* An object {ID: {"cluster": NAME, "seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the
- * nodes of all clusters, the newest last. Since it is keyed by ID, another cluster on the same
- * ports has nothing in common with it. Every node has all losses of its cluster, which thus outlast
- * any single node. The file is read, changed and written under a lock, so no console overwrites
- * what another has found. */
+/* An object {ID: {"cluster": NAME, "seen": {...}, "pending": {...}, "losses": [...], "dismissed":
+ * TIME}, ...} for the nodes of all clusters, the newest last. Since it is keyed by ID, another
+ * cluster on the same ports has nothing in common with it. Every node has all losses of its
+ * cluster, which thus outlast any single node. The file is read, changed and written under a lock,
+ * so no console overwrites what another has found. */
 #include "console/operation/last_seen.h"
 
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/capacity.h"
 #include "console/model/lost_keys.h"
+#include "console/model/lost_keys_evidence.h"
 #include "console/model/recovery.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/state_file.h"
@@ -220,6 +221,68 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     return changed;
 }
 
+/* A console that is running notices smaller losses than a comparison with the file does, but
+ * reports them only when no replica has taken over. In case it exits before that, this saves the
+ * report. Returns whether the entry has changed. */
+static bool last_seen_keep_pending(
+    json_t *entry, const struct model *model, const struct model_node *node)
+{
+    const struct model_shard *shard = &model->shards[node->shard];
+    if (node->has_pending_loss || !finding_has_figures(node) ||
+        lost_keys_count_pending(model, shard) == 0)
+        return false;
+    struct model_event loss = lost_keys_describe_pending(model, shard);
+    json_int_t enough = node->figures.keys + (lost_keys_count_pending(model, shard) + 1) / 2;
+    return json_object_set_new(entry, "pending",
+               json_pack("{s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall, "certain",
+                   loss.severity == MODEL_BAD, "text", loss.text, "run_id", node->run_id,
+                   "second_offset", (json_int_t)node->figures.second_offset, "enough_keys",
+                   enough)) == 0;
+}
+
+/* Such a report becomes a loss if the same process has remained the primary; a promotion would have
+ * changed its second_repl_offset. Otherwise, the key count decides. Returns whether the entry has
+ * changed. */
+static bool last_seen_settle_pending(json_t *entry, const struct model *model,
+    const struct model_shard *shard, struct last_seen_losses *losses)
+{
+    const struct model_node *primary = model->nodes[shard->primary];
+    const char *text, *run_id;
+    json_int_t at, second_offset, enough;
+    int certain;
+    if (json_unpack(entry, "{s:{s:I,s:b,s:s,s:s,s:I,s:I}}", "pending", "at", &at, "certain",
+            &certain, "text", &text, "run_id", &run_id, "second_offset", &second_offset,
+            "enough_keys", &enough) != 0 ||
+        !finding_has_figures(primary) || primary->figures.loading ||
+        recovery_waits_for_loading_replica(model, shard->primary))
+        return false;
+    for (unsigned m = 0; m < shard->member_count; m++)
+        if (model->nodes[shard->members[m]]->figures.keys >= enough &&
+            at > model->merged_wall - LOST_KEYS_SETTLE_MS)
+            return false; /* it may still take over */
+    bool is_same =
+        strcmp(run_id, primary->run_id) == 0 && second_offset == primary->figures.second_offset;
+    struct model_event loss = lost_keys_event(&primary->id, at, certain && is_same);
+    text_print(loss.text, sizeof loss.text, "%s%s", text,
+        is_same ? "" : ". They may have been recovered and then deleted");
+    if (is_same || primary->figures.keys < enough)
+        last_seen_add_loss(losses, &loss);
+    return json_object_del(entry, "pending") == 0;
+}
+
+static bool last_seen_update_pending(
+    json_t *all, const struct model *model, int index, struct last_seen_losses *losses)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_shard *shard = node->shard >= 0 ? &model->shards[node->shard] : NULL;
+    json_t *entry = json_object_get(all, node->id.text);
+    if (shard == NULL || shard->primary == MODEL_NOBODY)
+        return false;
+    return lost_keys_is_in_doubt(model, shard)
+               ? shard->primary == index && last_seen_keep_pending(entry, model, node)
+               : last_seen_settle_pending(entry, model, shard, losses);
+}
+
 /* Any node of the shard may have files from before the loss, as a former primary does. If the list
  * is full, any shard may have lost keys. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
@@ -375,6 +438,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
             changed |= last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, i);
         else
             changed |= last_seen_keep_lost_node(all, model, model->nodes[i]);
+        changed |= last_seen_update_pending(all, model, i, &losses);
     }
     for (size_t i = 0; i < model->node_count; i++)
         if (node_id_is_set(&model->nodes[i]->id))

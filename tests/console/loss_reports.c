@@ -70,20 +70,27 @@ static void lost_sessions_are_reported(void)
 
 TEST_BOTH(loss_reports, lost_sessions_are_reported, CASE_TEST)
 
+/* The loss is too small for a comparison between two runs, and watch exits before it is certain. */
 Test(loss_reports, missing_keys_are_shown_before_they_count_as_lost, CASE_TEST)
 {
     cluster = cluster_start(2, 0, "%s", "");
     struct node *node = cluster->nodes[0];
-    const char *seen = scratch_path("watch");
-    cluster_fill(cluster, "k", KEYS);
-    pid_t watch = slotctl_start(seen, scratch_printf("-p %d --json watch", node_port(node)));
+    const char *seen = scratch_path("watch"), *options = scratch_printf("-p %d", node_port(node));
+    cluster_fill(cluster, "{06S}", 4 * KEYS);
+    node_expect(node, "OK", "SAVE");
+    shell_run(5000, NULL, "cp %s %s", node_path(node, "dump.rdb"), scratch_path("old"));
+    cluster_fill(cluster, "{06S}later", MORE_KEYS);
+    node_expect(node, "OK", "SAVE");
+    pid_t watch = slotctl_start(seen, scratch_printf("%s --json watch", options));
     wait_until(20000, file_size(seen) > 0);
     node_kill(node);
+    rename(scratch_path("old"), node_path(node, "dump.rdb"));
     node_restart(node);
     cr_expect(wait_for(40000, strstr(file_read(seen, NULL), "keys-missing") != NULL), "%s",
         file_read(seen, NULL));
-    kill(watch, SIGTERM);
+    kill(watch, SIGKILL);
     waitpid(watch, NULL, 0);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", "600 of 4,200"), "%s", slotctl_output);
 }
 
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
