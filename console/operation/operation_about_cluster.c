@@ -341,6 +341,9 @@ static bool operation_about_is_step_reached(
     if (strcmp(name, "replicate") == 0)
         return node != MODEL_NOBODY && peer != MODEL_NOBODY && model->nodes[node]->replica &&
                node_id_equal(&model->nodes[node]->primary, &model->nodes[peer]->id);
+    if (strcmp(name, "sync") == 0)
+        return node == MODEL_NOBODY || !model->nodes[node]->replica ||
+               model->nodes[node]->figures.link_up;
     return true;
 }
 
@@ -376,7 +379,8 @@ static bool operation_about_is_step_undone(
                !model->nodes[peer]->replica;
     if (strcmp(name, "meet") == 0 || strcmp(name, "replicate") == 0 || strcmp(name, "new-id") == 0)
         return node == MODEL_NOBODY;
-    return strcmp(name, "agree") == 0 || strcmp(name, "sync") == 0 || strcmp(name, "login") == 0;
+    return strcmp(name, "agree") == 0 || strcmp(name, "sync") == 0 || strcmp(name, "login") == 0 ||
+           strcmp(name, "bar-election") == 0 || strcmp(name, "allow-election") == 0;
 }
 
 static bool operation_about_has_values(

@@ -699,3 +699,19 @@ Test(console_membership, the_only_rdb_file_stays_while_the_primary_cannot_save, 
     node_expect(primary, "OK", "SAVE");
     cr_expect_eq(slotctl("%s", command), 0, "%s", slotctl_output);
 }
+
+Test(console_membership, an_add_can_be_resumed_until_the_replica_is_in_sync, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *primary = cluster->nodes[0], *node = cluster_add_node(cluster, NULL);
+    int port = node_port(primary);
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    pid_t pid = slotctl_start(scratch_path("add.out"),
+        scratch_printf("-p %d --yes add %s --to %d", port, node_address(node), port));
+    wait_until(30000, cluster_sees(primary, node, "slave"));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    cr_expect_eq(slotctl("-p %d resume 1 --dry-run", port), 0, "%s", slotctl_output);
+    node_expect(primary, "OK", "ACL SETUSER default +@all");
+    wait_until(30000, (slotctl("-p %d resume", port), !slotctl_printed(node_port_text(node))));
+}
