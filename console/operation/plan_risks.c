@@ -236,9 +236,10 @@ static bool plan_risks_check_followers(struct plan *plan, const struct model *mo
     }
     if (follower != MODEL_NOBODY && strstr(plan->notes, advice) == NULL)
         plan_note(plan,
-            "warning: %s may become a replica in another shard. If its new primary fails during "
-            "the full sync, it could be elected, and that shard would lose its keys. To prevent "
-            "that, first run %s %s",
+            "warning: %s may become a replica in another shard, which would lose its keys if that "
+            "node "
+            "were elected before its full sync. slotctl prevents this only for nodes that join "
+            "while it is running. To rule it out, first run %s %s",
             finding_node_name(model, follower).text, slotctl.text, advice);
     return true;
 }

@@ -70,6 +70,7 @@ void step_free(struct operation *operation)
 {
     model_key_count_cancel(operation->guard.count);
     step_disk_free(operation);
+    step_followers_free(operation->followers);
     step_close(operation);
     free(operation->connections);
     step_parts_free(operation->parts);
@@ -101,6 +102,18 @@ const struct model_node *step_node_in_model(const struct operation *operation, i
 {
     int index = step_node_index(operation, node);
     return index != MODEL_NOBODY ? operation->options.model->nodes[index] : NULL;
+}
+
+bool step_has_polled(const struct operation *operation, int64_t since, uint64_t rounds, int awaited)
+{
+    const struct model *model = operation->options.model;
+    bool all = model->merged_at > since;
+    for (size_t i = 0; all && i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        all = (model_node_is_lost(node) && (int)i != awaited) ||
+              (node->figures_at > since && node->figures_at < model->merged_at);
+    }
+    return all || model->rounds >= rounds;
 }
 
 /* --- events --- */
@@ -264,6 +277,7 @@ void step_end(struct operation *operation, enum operation_outcome outcome, const
     text_vprint(operation->report.text, sizeof operation->report.text, format, args);
     va_end(args);
     step_election_report(operation);
+    step_followers_report(operation);
     operation->report.outcome = outcome;
     operation_file_close(operation->file, outcome, operation->report.text);
     operation->file = NULL;

@@ -79,6 +79,7 @@ struct operation {
         struct disk_test *tests; /* owned; see step_disk.c */
         size_t count, waiting;
     } disk;
+    struct step_followers *followers; /* owned; see step_followers.c */
 
     /* State of the running step. */
     struct {
@@ -164,10 +165,28 @@ void step_count_slot(struct operation *operation);
 
 /* Calls next from the loop after ms. A later call replaces an earlier one. */
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation));
+/* Whether the model has merged replies from after `since` (client_now), when
+ * model_poll_request_round returned `rounds`. Lost nodes could each take the whole time limit, so
+ * they aren't waited for, except `awaited`: an index in the model, or MODEL_NOBODY. */
+bool step_has_polled(
+    const struct operation *operation, int64_t since, uint64_t rounds, int awaited);
 /* Calls step_begin for the first step, unless the plan would make a node with a full disk exit:
  * then it ends the operation. */
 void step_disk_check(struct operation *operation);
 void step_disk_free(struct operation *operation);
+/* From now on, keeps new replicas of the plan's targets from being elected until they are in sync.
+ * Further calls do nothing. */
+void step_followers_watch(struct operation *operation);
+/* After the last move. Returns true if the operation has to wait for such a replica; `next` is then
+ * called later, and must call this again. is_ending: after a failure or cancellation, it doesn't
+ * wait for the full sync. */
+bool step_followers_wait(
+    struct operation *operation, bool is_ending, void (*next)(struct operation *operation));
+/* After the wait: whether all such replicas are in sync. */
+bool step_followers_check(const struct operation *operation, struct error *error);
+/* Like step_election_report. */
+void step_followers_report(struct operation *operation);
+void step_followers_free(struct step_followers *followers); /* NULL is fine */
 /* Begins the step operation->step, or ends the operation if there is none. */
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */
@@ -266,6 +285,9 @@ void step_login(struct operation *operation);
 void step_election(struct operation *operation);
 /* For an operation that is ending: warns of each replica that it has left unable to be elected. */
 void step_election_report(struct operation *operation);
+/* The warnings for one such replica, and for one that denies CONFIG SET. */
+void step_election_warn_of_bar(struct operation *operation, const char *name);
+void step_election_warn_of_denial(struct operation *operation, const char *name);
 void step_sync(struct operation *operation);
 void step_config(struct operation *operation);
 void step_config_free(struct step_config *config); /* NULL is fine */

@@ -4,6 +4,23 @@
 #include "console/model/permission.h"
 #include "console/operation/step.h"
 
+void step_election_warn_of_denial(struct operation *operation, const char *name)
+{
+    step_log(operation,
+        "warning: %s refuses CONFIG SET, so it can take over without the keys if its primary "
+        "fails during the full sync",
+        name);
+}
+
+void step_election_warn_of_bar(struct operation *operation, const char *name)
+{
+    step_log(operation,
+        "warning: %s keeps cluster-replica-no-failover yes so that it can't be elected "
+        "before it has the keys. A restart clears this setting. Once the replica is in "
+        "sync, re-enable failover with CONFIG SET cluster-replica-no-failover no",
+        name);
+}
+
 static void step_election_on_set(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -12,10 +29,7 @@ static void step_election_on_set(
         operation->plan.nodes[node].is_barred = bars;
         step_done(operation);
     } else if (bars && permission_is_denial(reply)) {
-        step_log(operation,
-            "warning: %s refuses CONFIG SET, so it can take over without the keys if its primary "
-            "fails during the full sync",
-            step_node_name(operation, node));
+        step_election_warn_of_denial(operation, step_node_name(operation, node));
         step_done(operation);
     } else {
         step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
@@ -37,9 +51,5 @@ void step_election_report(struct operation *operation)
 {
     for (int i = 0; i < (int)operation->plan.node_count; i++)
         if (operation->plan.nodes[i].is_barred)
-            step_log(operation,
-                "warning: %s keeps cluster-replica-no-failover yes so that it can't be elected "
-                "before it has the keys. A restart clears this setting. Once the replica is in "
-                "sync, re-enable failover with CONFIG SET cluster-replica-no-failover no",
-                step_node_name(operation, i));
+            step_election_warn_of_bar(operation, step_node_name(operation, i));
 }

@@ -64,23 +64,15 @@ static bool step_guard_is_needed(const struct operation *operation)
            (node != MODEL_NOBODY && operation->options.model->nodes[node]->replica);
 }
 
-/* Nodes that are lost already aren't waited for: each could take the whole time limit. The
- * exception is the primary that a takeover would replace: it may be back, so wait up to RETURN_MS. */
+/* The lost primary that a takeover would replace may be back, so it gets RETURN_MS to answer. */
 static bool step_guard_has_replies(const struct operation *operation)
 {
-    const struct model *model = operation->options.model;
     enum { RETURN_MS = 1000 };
     int awaited =
         step_current(operation)->peer_lost && client_now() - operation->guard.asked_at < RETURN_MS
             ? step_node_index(operation, step_current(operation)->peer)
             : MODEL_NOBODY;
-    bool all = model->merged_at > operation->guard.asked_at;
-    for (size_t i = 0; all && i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        all = (model_node_is_lost(node) && (int)i != awaited) ||
-              (node->figures_at > operation->guard.asked_at && node->figures_at < model->merged_at);
-    }
-    return all || model->rounds >= operation->guard.rounds;
+    return step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds, awaited);
 }
 
 static bool step_guard_permits(

@@ -267,6 +267,14 @@ static void step_parts_begin_part(struct operation *operation, size_t index)
     step_move(part);
 }
 
+static bool step_parts_are_last(const struct operation *operation)
+{
+    for (size_t i = operation->parts->end; i < operation->plan.step_count; i++)
+        if (operation->plan.steps[i].kind == PLAN_MOVE)
+            return false;
+    return true;
+}
+
 /* Begins all moves that can begin, or continues when there are no more. */
 static void step_parts_continue(struct operation *operation)
 {
@@ -286,13 +294,20 @@ static void step_parts_continue(struct operation *operation)
     for (size_t i = 0; i < parts->count; i++)
         if (step_count_ask_evictions(parts->list[i], step_parts_continue))
             return;
+    if ((is_ending || step_parts_are_last(operation)) &&
+        step_followers_wait(operation, is_ending, step_parts_continue))
+        return;
     struct finding_text restart = step_parts_describe_restart(operation);
+    struct error error;
     if (parts->failed != NULL) {
         step_parts_end_failed(operation, parts->failed);
     } else if (any_waits || parts->count > 0) {
         step_parts_end_cancelled(operation, restart.text);
     } else if (restart.text[0] != '\0') {
         step_parts_end_restarted(operation, restart.text);
+    } else if (step_parts_are_last(operation) && !step_followers_check(operation, &error)) {
+        step_end(operation, OPERATION_FAILED, "all slots have moved, but %s. See slotctl check",
+            error.text);
     } else {
         operation->step = parts->end - 1;
         operation->parts = NULL;
@@ -355,5 +370,6 @@ void step_parts(struct operation *operation)
            !step_guard_is_risky_move(operation, parts->end))
         parts->end++;
     step_close(operation); /* connections of earlier steps look like another console's */
+    step_followers_watch(operation);
     step_parts_continue(operation);
 }

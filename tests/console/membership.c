@@ -715,3 +715,51 @@ Test(console_membership, an_add_can_be_resumed_until_the_replica_is_in_sync, LON
     node_expect(primary, "OK", "ACL SETUSER default +@all");
     wait_until(30000, (slotctl("-p %d resume", port), !slotctl_printed(node_port_text(node))));
 }
+
+static void an_emptied_shard_is_not_elected_before_it_is_in_sync(void)
+{
+    struct cluster *cluster = cluster_start_nodes(2, 1, "cluster-node-timeout 5000\n");
+    cluster_form_unevenly(cluster, 0);
+    struct node *target = cluster->nodes[0], *source = cluster->nodes[1],
+                *followers[] = { source, cluster_replica_of(cluster, source) },
+                *sibling = cluster_replica_of(cluster, target);
+    cluster_fill(cluster, "k", 100);
+    node_expect(target, "OK", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 1000");
+    pid_t pid = slotctl_start(
+        scratch_path("out"), scratch_printf("-p %d --yes reshard --to %d --range 0-16383",
+                                 node_port(target), node_port(target)));
+    for (int i = 0; i < 2; i++)
+        cr_assert(wait_for(30000, cluster_sees(followers[i], followers[i], "nofailover")), "%s",
+            file_read(scratch_path("out"), NULL));
+    cr_expect_not(cluster_sees(sibling, sibling, "nofailover"));
+    node_expect(target, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    int status;
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(scratch_path("out"), NULL));
+    for (int i = 0; i < 2; i++) {
+        node_expect(followers[i], "100", "DBSIZE");
+        cr_expect_not(cluster_sees(followers[i], followers[i], "nofailover"));
+    }
+}
+
+TEST_PEERS(console_membership, an_emptied_shard_is_not_elected_before_it_is_in_sync)
+
+/* Neither plan empties the source. */
+Test(console_membership, a_shard_that_two_reshards_empty_cannot_replace_a_failed_target, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start_nodes(2, 0, "repl-diskless-sync yes\nrepl-diskless-sync-delay 1000\n");
+    cluster_form_unevenly(cluster, 1);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(target);
+    struct terminal *terminal = ask(cluster, scratch_printf("reshard --to %d --range 0", port));
+    cr_assert_eq(
+        slotctl("-p %d --yes reshard --to %d --range 1-99", port, port), 0, "%s", slotctl_output);
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has joined another shard");
+    node_kill(target);
+    terminal_wait(terminal, 30000, "all slots have moved, but");
+    cr_expect(cluster_sees(source, source, "nofailover"));
+    terminal_end(terminal);
+}

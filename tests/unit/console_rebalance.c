@@ -124,7 +124,7 @@ Test(console_rebalance, an_emptied_shard_does_not_follow_a_primary_whose_data_it
     new_cluster("0-5460", "10923-16383");
     run_redis_7();
     cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
-    expect_plan_text_with(&plan, "If its new primary fails during the full sync");
+    expect_plan_text_with(&plan, "were elected before its full sync");
     char *version = model->nodes[fake_cluster_find(model, 7002)]->figures.version;
     strcpy(version, "slotd 1.0.0");
     cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
