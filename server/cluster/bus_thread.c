@@ -28,10 +28,12 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 enum {
     CHORES_MS = 950, /* a little less than a second, as ticks may come a little early */
     BACKLOG = 511,
+    SAVE_RETRY_MS = 250,
     CLOCK_STEP_MS = 1000, /* a wall clock that differs more from the bus clock has been set */
 };
 
@@ -67,7 +69,11 @@ static struct {
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
+    atomic_bool waits_for_disk;      /* read by any thread */
+    atomic_bool must_not_wait;       /* set by the main thread */
 } bus_thread;
+
+const char bus_thread_save_failed[] = "error saving the cluster node config";
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
 static int64_t bus_thread_now(void)
@@ -207,9 +213,86 @@ static void bus_thread_publish_view_if_changed(void)
 
 /* ---- Effects ---- */
 
-static void bus_thread_exit_unsaved(const struct error *error)
+static bool bus_thread_write_conf(bool sync, struct error *error)
+{
+    struct buffer text = { 0 };
+    saved_state_write(bus_thread.cluster, &text);
+    bool ok = nodes_conf_save(bus_thread.conf, buffer_bytes(&text), sync, error);
+    buffer_free(&text);
+    return ok;
+}
+
+/* The test comes first, because a failed write can leave the file in need of a sync. */
+bool bus_thread_save_conf(struct error *error)
+{
+    if (!nodes_conf_is_writable(bus_thread.conf))
+        return error_set(error, "%s: its directory is not writable", bus_thread_save_failed);
+    return bus_thread_write_conf(true, error) || error_prefix(error, "%s", bus_thread_save_failed);
+}
+
+static size_t bus_thread_count_all_keys(void *context);
+
+static bool bus_thread_may_have_last_copy(void)
+{
+    if (bus_thread_count_all_keys(NULL) == 0 || bus_thread_is_deposed())
+        return false;
+    struct cluster_replication replication = bus_thread.hooks->replication();
+    return bus_thread.follows ? !replication.link_up : replication.online_replicas == 0;
+}
+
+/* Whether the unsaved change gives this node slots or a new config epoch. If it were announced much
+ * later, it would discard the writes that another owner has accepted since. */
+static bool bus_thread_has_unsaved_claim(void)
+{
+    struct cluster_view *view = cluster_view_create(bus_thread.cluster, bus_thread.view);
+    const struct cluster_view_node *now = &view->nodes[view->myself],
+                                   *before = &bus_thread.view->nodes[bus_thread.view->myself];
+    bool claims = now->slot_count > before->slot_count ||
+                  (now->slot_count > 0 && now->config_epoch > before->config_epoch);
+    cluster_view_free(view);
+    return claims;
+}
+
+/* No other node may hear of a change that isn't saved. So this thread does nothing else meanwhile,
+ * just as if the write were hanging. Returns false if the server is shutting down. */
+static bool bus_thread_wait_for_disk(void)
+{
+    struct error error;
+    log_write(LOG_WARNING,
+        "This node may have the only copy of its keys, so it keeps running. Until "
+        "the cluster-config-file can be written, it is down for clients and other nodes");
+    bus_thread.hooks->state(false, false);
+    bus_thread.hooks->lease(clock_unix_ms(), true);
+    bus_thread.reported_ok = false;
+    atomic_store(&bus_thread.waits_for_disk, true);
+    do {
+        usleep(SAVE_RETRY_MS * 1000);
+        if (atomic_load(&bus_thread.must_not_wait))
+            return false;
+    } while (!bus_thread_write_conf(true, &error));
+    atomic_store(&bus_thread.waits_for_disk, false);
+    log_write(
+        LOG_WARNING, "The cluster-config-file has been saved. This node is rejoining the cluster");
+    return true;
+}
+
+bool bus_thread_waits_for_disk(void)
+{
+    return atomic_load(&bus_thread.waits_for_disk);
+}
+
+void bus_thread_stop_waiting(void)
+{
+    atomic_store(&bus_thread.must_not_wait, true);
+}
+
+/* Returns only when the file is saved. A node that exits is replaced sooner than one that waits. */
+static void bus_thread_handle_unsaved(const struct error *error)
 {
     log_write(LOG_WARNING, "%s", error->text);
+    if (bus_thread_may_have_last_copy() && !bus_thread_has_unsaved_claim() &&
+        bus_thread_wait_for_disk())
+        return;
     log_write(LOG_WARNING, "Exiting, because losing this node's votes and epochs could leave two "
                            "primaries serving the same slots. Make sure that the "
                            "cluster-config-file can be written, then start the node again");
@@ -218,12 +301,9 @@ static void bus_thread_exit_unsaved(const struct error *error)
 
 static void bus_thread_save(const struct cluster_effect *effect)
 {
-    struct buffer text = { 0 };
     struct error error;
-    saved_state_write(bus_thread.cluster, &text);
-    if (!nodes_conf_save(bus_thread.conf, buffer_bytes(&text), effect->sync, &error))
-        bus_thread_exit_unsaved(&error);
-    buffer_free(&text);
+    if (!bus_thread_write_conf(effect->sync, &error))
+        bus_thread_handle_unsaved(&error);
 }
 
 static void bus_thread_connect(const struct cluster_effect *effect)
@@ -536,7 +616,7 @@ static void bus_thread_on_tick(evutil_socket_t fd, short what, void *arg)
     bus_thread_publish_view(); /* even if nothing has changed: for the times of pings and pongs */
     struct error error;
     if (!nodes_conf_sync(bus_thread.conf, &error))
-        bus_thread_exit_unsaved(&error);
+        bus_thread_handle_unsaved(&error);
     atomic_store(&bus_thread.link_memory, bus_memory(bus_thread.bus));
 }
 
@@ -574,7 +654,7 @@ static void bus_thread_publish_queued(struct cluster *cluster, int64_t now, void
 
 void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message)
 {
-    if (publish_queue_add(sharded, channel, message))
+    if (!bus_thread_waits_for_disk() && publish_queue_add(sharded, channel, message))
         bus_thread_post(bus_thread_publish_queued, NULL, NULL);
 }
 

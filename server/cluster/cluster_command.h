@@ -41,8 +41,6 @@ bool cluster_close_links(
 void cluster_drop_messages(struct cluster *cluster, int64_t type);
 /* DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP: whether the link of such a message is closed, too. */
 void cluster_close_on_drop(struct cluster *cluster, bool closes);
-/* CLUSTER SAVECONFIG */
-void cluster_save_conf(struct cluster *cluster, int64_t now);
 
 /* ---- Slots: cluster_command_slots.c ---- */
 

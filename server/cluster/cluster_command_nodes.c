@@ -237,12 +237,6 @@ bool cluster_count_failure_reports(
     return true;
 }
 
-void cluster_save_conf(struct cluster *cluster, int64_t now)
-{
-    cluster_begin_input(cluster, now);
-    effects_save(&cluster->effects, true);
-}
-
 void cluster_drop_messages(struct cluster *cluster, int64_t type)
 {
     enum { ALL_TYPES = -2 };

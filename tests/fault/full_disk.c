@@ -3,11 +3,14 @@
 #include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 TestSuite(full_disk, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
@@ -275,4 +278,24 @@ Test(full_disk, a_large_nodes_conf_grows_on_a_full_disk, CASE_TEST)
     node_restart(node);
     cr_expect_str_eq(
         info_field(node_text(node, "CLUSTER INFO"), "cluster_slots_assigned"), "13384");
+}
+
+Test(full_disk, a_node_that_cannot_save_nodes_conf_keeps_the_last_copy, CASE_TEST)
+{
+    struct node *node = node_start_owner("cluster-require-full-coverage no\n");
+    const char *temporary = node_path(node, "nodes.conf.tmp");
+    node_expect(node, "OK", "SET k v");
+    cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
+    cr_expect(strstr(node_text(node, "CLUSTER SAVECONFIG"), "error saving"));
+    struct raw *raw = raw_open(node_port(node));
+    raw_send_text(raw, "CLUSTER DELSLOTS 1\r\n");
+    wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "save_status:waiting") != NULL);
+    cr_expect(strstr(node_text(node, "SET k w"), "CLUSTERDOWN"));
+    cr_assert_eq(rmdir(temporary), 0);
+    cr_expect(bytes_is(raw_read_reply(raw, 20000), "+OK\r\n"));
+    wait_until(20000, strcmp(node_text(node, "SET k w GET"), "v") == 0);
+    cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
+    raw_send_text(raw, "CLUSTER ADDSLOTS 1\r\n"); /* a claim must not be announced late */
+    cr_expect_eq(node_wait_exit(node, 20000), W_EXITCODE(1, 0));
+    raw_close(raw);
 }

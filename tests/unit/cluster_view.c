@@ -30,7 +30,7 @@ Test(cluster_view, gives_the_replies_of_redis)
     topology_free(&topology);
     cr_assert_eq(cluster_view_find(view, BYTES("abc")), CLUSTER_NO_NODE);
     cr_assert_eq(view->owner[0], view->myself);
-    cluster_view_render_info(view, 3, &info);
+    cluster_view_render_info(view, 3, false, &info);
     buffer_terminate(&info);
     static const char head[] = "cluster_state:ok\r\ncluster_slots_assigned:16384\r\n"
                                "cluster_slots_ok:16384\r\ncluster_slots_pfail:0\r\n"
