@@ -162,7 +162,7 @@ int rolling_check_disk_space(struct cli *cli)
         if (reply_is_failed_save(all.items[i].reply))
             code = cli_fail(cli, CLI_PROBLEM,
                 "%s can't write its nodes.conf, so a rolling restart could lose its copy of the "
-                "keys. First free some space on its disk",
+                "keys. First make sure that its directory is writable and has free space",
                 all.items[i].name);
     cli_nodes_free(&all);
     return code;

@@ -9,7 +9,7 @@
 bool reply_is_ok(const redisReply *reply);                      /* +OK */
 bool reply_is_error(const redisReply *reply);                   /* -... */
 bool reply_error_is(const redisReply *reply, const char *code); /* the error's first word */
-/* Whether Redis or Valkey has replied to CLUSTER SAVECONFIG that it couldn't write nodes.conf. */
+/* Whether a node has replied to CLUSTER SAVECONFIG that it couldn't write nodes.conf. */
 bool reply_is_failed_save(const redisReply *reply);
 /* Whether there is no reply, or BUSY or LOADING, so that the same request may succeed later. */
 bool reply_is_temporary(const redisReply *reply);

@@ -1,7 +1,7 @@
-/* Redis and Valkey exit if they can't save nodes.conf, which they do whenever any node joins,
+/* Nodes exit if they can't save nodes.conf, which they do whenever any node joins,
  * leaves, changes its role or receives a slot. On a full disk, that loses all keys that the node
  * has not saved. INFO shows a full disk only after a background save has failed. So before such an
- * operation, all these nodes are asked to save that file, with CLUSTER SAVECONFIG, whose failure is
+ * operation, all nodes are asked to save that file, with CLUSTER SAVECONFIG, whose failure is
  * harmless. */
 #include "common/memory.h"
 #include "common/text.h"
@@ -101,7 +101,7 @@ static bool step_disk_may_exit(const struct operation *operation, int index, int
     const struct model_node *node = model->nodes[index];
     if (successor == MODEL_NOBODY || successor == index)
         return false;
-    if (node->figures.keys <= 0 && node->slot_count == 0)
+    if (node->waits_for_disk || (node->figures.keys <= 0 && node->slot_count == 0))
         return true;
     if (node->replica)
         return step_disk_is_redundant(model, index, successor);
@@ -138,7 +138,8 @@ static void step_disk_refuse(struct operation *operation, int index)
     step_write_resume(operation, 0);
     step_end(operation, OPERATION_FAILED,
         "%s can't write its nodes.conf, so any change to the cluster can make it exit and lose the "
-        "keys that it hasn't saved. First free some space on its disk; a megabyte is enough%s",
+        "keys that it hasn't saved. First make sure that its directory is writable and has a "
+        "megabyte of free space%s",
         name, other_way);
 }
 
@@ -154,7 +155,7 @@ static void step_disk_decide(struct operation *operation)
         return;
     }
     for (int i = 0; i < (int)model->node_count; i++)
-        if (step_disk_has_failed(operation, model->nodes[i]))
+        if (step_disk_has_failed(operation, model->nodes[i]) && !model->nodes[i]->waits_for_disk)
             step_log(operation, "warning: %s can't write its nodes.conf, and may exit%s",
                 finding_node_name(model, i).text,
                 model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
@@ -162,14 +163,15 @@ static void step_disk_decide(struct operation *operation)
     step_begin(operation);
 }
 
-/* An ACL may forbid the command. Then only INFO can show a full disk. */
+/* An ACL may forbid the command. Then only INFO can show a full disk, which slotd survives. */
 static void step_disk_on_saved(void *context, struct client_answer *answer)
 {
     struct disk_test *test = context;
     const struct model *model = test->operation->options.model;
     int node = model_find_id(model, &test->id);
     test->has_failed = reply_is_failed_save(answer->reply);
-    if (answer->error != NULL && !test->has_failed && node != MODEL_NOBODY) {
+    if (answer->error != NULL && !test->has_failed && node != MODEL_NOBODY &&
+        !model_node_is_slotd(model->nodes[node])) {
         test->has_failed = model_node_has_disk_error(model->nodes[node]);
         step_log(test->operation, "warning: CLUSTER SAVECONFIG can't test the disk of %s: %s",
             finding_node_name(model, node).text, client_reason(answer->error));
@@ -185,7 +187,7 @@ void step_disk_check(struct operation *operation)
     operation->disk.tests = memory_alloc_zeroed(model->node_count + 1, sizeof(struct disk_test));
     for (size_t i = 0; changes && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (!finding_has_figures(node) || model_node_is_slotd(node))
+        if (!finding_has_figures(node))
             continue;
         struct disk_test *test = &operation->disk.tests[operation->disk.count++];
         *test = (struct disk_test){ operation, node->id,
