@@ -135,10 +135,11 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
         !guard_check_save(model, saver, NULL))
         return MODEL_NOBODY;
     const struct model_figures *its = &model->nodes[saver]->figures;
-    bool may_lack_file = !model_node_is_slotd(model->nodes[saver]) && its->saves == 0;
+    bool may_lack_keys =
+        its->unsaved_changes > 0 || (!model_node_is_slotd(model->nodes[saver]) && its->saves == 0);
     enum model_saving saving = model_node_saving(node);
     return its->keys > 0 &&
-                   (saving == MODEL_SAVES_AOF || (saving == MODEL_SAVES_RDB && may_lack_file))
+                   (saving == MODEL_SAVES_AOF || (saving == MODEL_SAVES_RDB && may_lack_keys))
                ? saver
                : MODEL_NOBODY;
 }

@@ -77,6 +77,21 @@ void plan_risks_note_unsaved(struct plan *plan, const struct model *model, int t
             finding_node_name(model, to).text);
 }
 
+/* An emptied primary overwrites its RDB file when it becomes a replica or is removed. */
+static void plan_risks_note_snapshot(
+    struct plan *plan, const struct model *model, const struct plan_build_move *move)
+{
+    static const char warning[] =
+        "warning: until the next snapshot of their new owner, the keys of an emptied shard may not "
+        "be on any disk. Run BGSAVE on each target afterwards";
+    if (plan->nodes[move->step->peer].slots_after == 0 &&
+        model->nodes[move->from]->figures.keys > 0 &&
+        model_node_saving(model->nodes[move->from]) == MODEL_SAVES_RDB &&
+        model_node_saving(model->nodes[move->to]) == MODEL_SAVES_RDB &&
+        strstr(plan->notes, warning) == NULL)
+        plan_note(plan, "%s", warning);
+}
+
 /* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */
 static void plan_risks_note_older_target(
     struct plan *plan, const struct model *model, int to, int from)
@@ -137,6 +152,7 @@ void plan_risks_note_formats(struct plan *plan, const struct model *model)
     plan_risks_note_json(plan, model);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         plan_risks_note_unsaved(plan, model, move.to, move.from);
+        plan_risks_note_snapshot(plan, model, &move);
         plan_risks_note_older_target(plan, model, move.to, move.from);
         plan_risks_note_rdb_format(plan, model, move.to, move.from);
         plan_risks_note_replicas(plan, model, move.to, move.from);

@@ -763,3 +763,16 @@ Test(console_membership, a_shard_that_two_reshards_empty_cannot_replace_a_failed
     cr_expect(cluster_sees(source, source, "nofailover"));
     terminal_end(terminal);
 }
+
+Test(console_membership, keys_that_only_a_leaving_node_has_saved_are_saved_again, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "save 3600 1\n");
+    struct node *primary = cluster->nodes[0];
+    int port = node_port(primary);
+    cluster_fill(cluster, "k", 100);
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[2])), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(node_info_number(primary, "rdb_changes_since_last_save"), 0);
+    slotctl("-p %d rebalance --weight %d=0 --dry-run", port, port);
+    cr_expect(slotctl_printed("Run BGSAVE on each target"), "%s", slotctl_output);
+}
