@@ -679,7 +679,8 @@ Test(console_membership, a_failover_warns_of_an_unfinished_append_only_file, LON
 
 Test(console_membership, the_only_rdb_file_stays_while_the_primary_cannot_save, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(1, 1, "save 3600 1\n");
+    struct cluster *cluster =
+        cluster_start(1, 1, "save 3600 1\ncluster-failover-on-disk-failure no\n");
     struct node *primary = cluster->nodes[0];
     const char *file = node_path(primary, "dump.rdb"),
                *command = scratch_printf(
