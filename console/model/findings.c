@@ -126,9 +126,9 @@ static const struct finding_row findings_of_disks[] = {
 static void findings_defer_to_disk(const struct model *model, struct finding *finding)
 {
     int about = model_find_id(model, &finding->node);
-    for (int i = 0;
-         about != MODEL_NOBODY && finding->row != findings_of_disks && i < (int)model->node_count;
-         i++) {
+    if (about == MODEL_NOBODY || finding->row == findings_of_disks)
+        return;
+    for (int i = 0; i < (int)model->node_count; i++) {
         if (!findings_waits_for_disk(model->nodes[i]) ||
             model->nodes[i]->shard != model->nodes[about]->shard)
             continue;

@@ -228,11 +228,12 @@ static bool last_seen_keep_pending(
     json_t *entry, const struct model *model, const struct model_node *node)
 {
     const struct model_shard *shard = &model->shards[node->shard];
-    if (node->has_pending_loss || !finding_has_figures(node) ||
-        lost_keys_count_pending(model, shard) == 0)
+    int64_t missing = lost_keys_count_pending(model, shard);
+    if (node->has_pending_loss || !finding_has_figures(node) || missing == 0)
         return false;
     struct model_event loss = lost_keys_describe_pending(model, shard);
-    json_int_t enough = node->figures.keys + (lost_keys_count_pending(model, shard) + 1) / 2;
+    /* The keys count as recovered once half of them are back. */
+    json_int_t enough = node->figures.keys + (missing + 1) / 2;
     return json_object_set_new(entry, "pending",
                json_pack("{s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall, "certain",
                    loss.severity == MODEL_BAD, "text", loss.text, "run_id", node->run_id,

@@ -70,7 +70,9 @@ static const struct node_id *step_followers_target_of(
     const struct plan *plan = &operation->plan;
     for (size_t i = 0; i < operation->followers->count; i++) {
         const struct follower *known = &operation->followers->nodes[i];
-        for (size_t s = 0; node_id_equal(&known->id, &node->id) && s < plan->step_count; s++)
+        if (!node_id_equal(&known->id, &node->id))
+            continue;
+        for (size_t s = 0; s < plan->step_count; s++)
             if (plan->steps[s].kind == PLAN_MOVE &&
                 node_id_equal(&plan->nodes[plan->steps[s].node].id, &known->origin))
                 return &known->origin;

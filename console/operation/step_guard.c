@@ -158,13 +158,14 @@ static void step_guard_count(struct operation *operation);
 static bool step_guard_may_retry(const struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
-    bool awaits_rewrite =
-        step->kind == PLAN_RESET &&
-        guard_find_files(operation->options.model, step_node_index(operation, step->node)).state ==
-            GUARD_FILES_REWRITING;
-    return !operation->cancelling && (operation->guard.polls < STEP_TRIES ||
-                                         (awaits_rewrite && operation->guard.polls * STEP_RETRY_MS <
-                                                                operation->options.wait_ms));
+    if (operation->cancelling)
+        return false;
+    if (operation->guard.polls < STEP_TRIES)
+        return true;
+    int node = step_node_index(operation, step->node);
+    return step->kind == PLAN_RESET &&
+           operation->guard.polls * STEP_RETRY_MS < operation->options.wait_ms &&
+           guard_find_files(operation->options.model, node).state == GUARD_FILES_REWRITING;
 }
 
 static void step_guard_decide(struct operation *operation)
