@@ -110,9 +110,9 @@ static void findings_find_unsaved_conf(
             "copy of its keys",
             finding_node_name(model, i).text);
         finding->explains = true;
-        finding_advise(finding, "don't restart it or any other node of its shard. Make its "
-                                "directory writable, or free some space there "
-                                "(see its log); it then continues by itself");
+        finding_advise(finding,
+            "don't restart any node in its shard. Make its directory writable or free up disk "
+            "space (its log shows the error). The node will then recover automatically");
     }
 }
 

@@ -82,8 +82,8 @@ static void plan_risks_note_snapshot(
     struct plan *plan, const struct model *model, const struct plan_build_move *move)
 {
     static const char warning[] =
-        "warning: until the next snapshot of their new owner, the keys of an emptied shard may not "
-        "be on any disk. Run BGSAVE on each target afterwards";
+        "warning: the keys of an emptied shard may exist only in memory until their new owner "
+        "takes a snapshot. Run BGSAVE on each target afterwards";
     if (plan->nodes[move->step->peer].slots_after == 0 &&
         model->nodes[move->from]->figures.keys > 0 &&
         model_node_saving(model->nodes[move->from]) == MODEL_SAVES_RDB &&
@@ -252,10 +252,9 @@ static bool plan_risks_check_followers(struct plan *plan, const struct model *mo
     }
     if (follower != MODEL_NOBODY && strstr(plan->notes, advice) == NULL)
         plan_note(plan,
-            "warning: %s may become a replica in another shard, which would lose its keys if that "
-            "node "
-            "were elected before its full sync. slotctl prevents this only for nodes that join "
-            "while it is running. To rule it out, first run %s %s",
+            "warning: %s may become a replica in another shard. If it were elected before its full "
+            "sync finished, that shard would lose its keys. slotctl guards against this only "
+            "during the operation. To avoid the risk, first run %s %s",
             finding_node_name(model, follower).text, slotctl.text, advice);
     return true;
 }

@@ -34,8 +34,10 @@ struct follower {
     char run_id[NODE_ID_LEN + 1]; /* at the last CONFIG SET, which a restart undoes */
     bool was_promoted;            /* before it was seen in sync */
     enum follower_state state;
-    bool is_asked, bars;            /* CONFIG SET is pending; with which value */
-    int64_t asked_at, active_at;    /* client_now(); the latter while it receives data */
+    bool is_pending;                /* CONFIG SET hasn't been answered yet */
+    bool bars;                      /* its value was "yes" */
+    int64_t asked_at;               /* client_now() when it was sent */
+    int64_t active_at;              /* client_now() when the node was last seen synchronizing */
     struct client_node *connection; /* owned; NULL: not needed yet */
 };
 
@@ -88,7 +90,7 @@ static bool step_followers_may_be_barred(const struct follower *follower)
 static void step_followers_on_set(void *context, struct client_answer *answer)
 {
     struct follower *follower = context;
-    follower->is_asked = false;
+    follower->is_pending = false;
     if (follower->operation->report.outcome != OPERATION_RUNNING)
         return;
     if (reply_is_ok(answer->reply)) {
@@ -117,7 +119,7 @@ static void step_followers_set(struct follower *follower, const struct model_nod
         follower->state = FOLLOWER_BARRING;
     if (node != NULL)
         memcpy(follower->run_id, node->run_id, sizeof follower->run_id);
-    follower->is_asked = true;
+    follower->is_pending = true;
     follower->bars = bars;
     follower->asked_at = client_now();
     client_node_send_words(follower->connection, operation->options.request_ms,
@@ -131,10 +133,10 @@ static void step_followers_update(struct follower *follower)
     const struct operation *operation = follower->operation;
     const struct model_node *node = step_followers_find(operation, &follower->id),
                             *primary = step_followers_primary_of(operation, node);
-    if (node == NULL && step_followers_may_be_barred(follower) && !follower->is_asked)
+    if (node == NULL && step_followers_may_be_barred(follower) && !follower->is_pending)
         step_followers_set(follower, NULL, false);
     if (primary == NULL || !finding_has_figures(node) || model_node_is_slotd(node) ||
-        follower->is_asked || follower->state == FOLLOWER_REFUSED ||
+        follower->is_pending || follower->state == FOLLOWER_REFUSED ||
         (follower->state == FOLLOWER_UNTOUCHED && node_id_equal(&primary->id, &follower->origin)))
         return;
     bool has_data =
@@ -203,7 +205,7 @@ static bool step_followers_is_awaited(const struct follower *follower, bool is_e
     const struct operation *operation = follower->operation;
     int64_t now = client_now(), waited = now - operation->followers->moved_at;
     if (is_ending || step_followers_find_failed(follower) != NULL)
-        return follower->is_asked && waited < operation->options.request_ms;
+        return follower->is_pending && waited < operation->options.request_ms;
     return step_followers_may_be_barred(follower) && waited < SYNC_LIMIT_MS &&
            (waited < operation->options.wait_ms ||
                now - follower->active_at < operation->options.wait_ms);
@@ -244,7 +246,7 @@ bool step_followers_check(const struct operation *operation, struct error *error
             continue;
         return failed == NULL
                    ? error_set(error, "%s hasn't synchronized with its new primary", follower->name)
-                   : error_set(error, "the full sync of %s hasn't finished: %s %s", follower->name,
+                   : error_set(error, "%s hasn't finished its full sync: %s %s", follower->name,
                          finding_node_name(model, model_find_id(model, &failed->id)).text,
                          finding_node_state(failed).text);
     }

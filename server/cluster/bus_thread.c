@@ -70,7 +70,7 @@ static struct {
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
     atomic_bool waits_for_disk;      /* read by any thread */
-    atomic_bool must_not_wait;       /* set by the main thread */
+    atomic_bool is_shutting_down;    /* set by the main thread */
 } bus_thread;
 
 const char bus_thread_save_failed[] = "error saving the cluster node config";
@@ -259,31 +259,30 @@ static bool bus_thread_wait_for_disk(void)
 {
     struct error error;
     log_write(LOG_WARNING,
-        "This node may have the only copy of its keys, so it keeps running. Until "
-        "the cluster-config-file can be written, it is down for clients and other nodes");
+        "Not exiting, because this node may hold the only copy of its keys. It will reply with "
+        "CLUSTERDOWN and ignore the cluster bus until the cluster configuration file is writable");
     bus_thread.hooks->state(false, false);
     bus_thread.hooks->lease(clock_unix_ms(), true);
     bus_thread.reported_ok = false;
     atomic_store(&bus_thread.waits_for_disk, true);
     do {
         usleep(SAVE_RETRY_MS * 1000);
-        if (atomic_load(&bus_thread.must_not_wait))
+        if (atomic_load(&bus_thread.is_shutting_down))
             return false;
     } while (!bus_thread_write_conf(true, &error));
     atomic_store(&bus_thread.waits_for_disk, false);
-    log_write(
-        LOG_WARNING, "The cluster-config-file has been saved. This node is rejoining the cluster");
+    log_write(LOG_WARNING, "Saved the cluster configuration file. Rejoining the cluster");
     return true;
 }
 
-bool bus_thread_waits_for_disk(void)
+bool bus_thread_is_waiting_for_disk(void)
 {
     return atomic_load(&bus_thread.waits_for_disk);
 }
 
 void bus_thread_stop_waiting(void)
 {
-    atomic_store(&bus_thread.must_not_wait, true);
+    atomic_store(&bus_thread.is_shutting_down, true);
 }
 
 /* Returns only when the file is saved. A node that exits is replaced sooner than one that waits. */
@@ -654,7 +653,7 @@ static void bus_thread_publish_queued(struct cluster *cluster, int64_t now, void
 
 void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message)
 {
-    if (!bus_thread_waits_for_disk() && publish_queue_add(sharded, channel, message))
+    if (!bus_thread_is_waiting_for_disk() && publish_queue_add(sharded, channel, message))
         bus_thread_post(bus_thread_publish_queued, NULL, NULL);
 }
 

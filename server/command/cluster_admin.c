@@ -111,7 +111,7 @@ static void cluster_admin_send(struct call *call, struct cluster_admin *job)
         cluster_admin_free(job);
         return;
     }
-    if (bus_thread_waits_for_disk()) {
+    if (bus_thread_is_waiting_for_disk()) {
         reply_error(call->reply, "%s: see the server's log", bus_thread_save_failed);
         cluster_admin_free(job);
         return;
