@@ -193,7 +193,6 @@ static bool main_start(struct error *error)
 static bool main_close(void)
 {
     struct error error;
-    bus_thread_stop_waiting();
     slot_queue_wake_all(); /* the threads that are joined below may be waiting for a slot */
     slot_job_end_threads();
     tls_threads_stop();

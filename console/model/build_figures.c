@@ -528,8 +528,8 @@ void model_build_cluster_info(struct model *model, int index, struct bytes info)
     bool ok = reply_field(info, "cluster_state", &state) && bytes_is(state, "ok");
     model->cluster_changed |= ok != node->says_ok;
     node->says_ok = ok;
-    node->waits_for_disk =
-        reply_field(info, "cluster_config_save_status", &state) && bytes_is(state, "waiting");
+    node->has_unsaved_conf =
+        reply_field(info, "cluster_config_save_status", &state) && bytes_is(state, "err");
     node->active_tasks = reply_field_number(info, "cluster_slot_migration_active_tasks", 0);
     int64_t epoch = reply_field_number(info, "cluster_current_epoch", 0);
     node->says_epoch = epoch > 0 ? (uint64_t)epoch : 0;

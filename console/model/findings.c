@@ -94,56 +94,13 @@ static bool findings_is_obstacle(const struct finding *finding)
            finding->row->find == findings_find_two_clusters;
 }
 
-static bool findings_waits_for_disk(const struct model_node *node)
-{
-    return node->waits_for_disk && node->contact == MODEL_ANSWERED;
-}
-
-static void findings_find_unsaved_conf(
-    const struct finding_row *row, const struct model *model, struct findings *findings)
-{
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (!findings_waits_for_disk(model->nodes[i]))
-            continue;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "%s is out of service because it can't write its nodes.conf, and may have the only "
-            "copy of its keys",
-            finding_node_name(model, i).text);
-        finding->explains = true;
-        finding_advise(finding,
-            "don't restart any node in its shard. Make its directory writable or free up disk "
-            "space (its log shows the error). The node will then recover automatically");
-    }
-}
-
-static const struct finding_row findings_of_disks[] = {
-    { "nodes-conf-unsaved", FINDING_PROBLEM, 0, findings_find_unsaved_conf,
-        "this node answers with CLUSTERDOWN", FINDING_AT_NODE },
-    { NULL },
-};
-
-/* To the other checks, such a node appears to be cut off, and they could advise replacing it. */
-static void findings_defer_to_disk(const struct model *model, struct finding *finding)
-{
-    int about = model_find_id(model, &finding->node);
-    if (about == MODEL_NOBODY || finding->row == findings_of_disks)
-        return;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (!findings_waits_for_disk(model->nodes[i]) ||
-            model->nodes[i]->shard != model->nodes[about]->shard)
-            continue;
-        finding->repair = REPAIR_NONE;
-        finding_advise(finding, "first repair the disk of %s", finding_node_name(model, i).text);
-    }
-}
-
 /* The order in which kinds are checked. A cause has to be found before its effects. Among findings
  * of equal severity, earlier kinds are shown first. */
 static const struct finding_row *const findings_tables[] = { findings_of_obstacles,
-    findings_of_disks, findings_of_hidden_keys, findings_of_slots, findings_of_misplaced_keys,
-    findings_of_data, findings_of_nodes, findings_of_gossip, findings_of_certificates,
-    findings_of_writes, findings_of_replicas, findings_of_clients, findings_of_limits,
-    findings_of_settings, findings_of_reach, findings_of_migrations };
+    findings_of_hidden_keys, findings_of_slots, findings_of_misplaced_keys, findings_of_data,
+    findings_of_nodes, findings_of_gossip, findings_of_certificates, findings_of_writes,
+    findings_of_replicas, findings_of_clients, findings_of_limits, findings_of_settings,
+    findings_of_reach, findings_of_migrations };
 
 enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 
@@ -401,7 +358,6 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
     findings_look_for_all(model, &found);
     for (size_t i = 0; i < found.total; i++) {
         findings_keep_since(model, found.items[i], &model->findings, now);
-        findings_defer_to_disk(model, found.items[i]);
         found.items[i]->under_way |= changes_explain(model, found.items[i], now);
     }
     if (found.total > 0)

@@ -468,6 +468,22 @@ static void findings_find_clocks(
     }
 }
 
+static void findings_find_unsaved_conf(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!model->nodes[i]->has_unsaved_conf || model->nodes[i]->contact != MODEL_ANSWERED)
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s can't write its nodes.conf, so it would restart with an outdated cluster "
+            "configuration",
+            finding_node_name(model, i).text);
+        finding_advise(finding,
+            "don't restart this node. Make its directory writable or free up disk space "
+            "(its log shows the error), and it will save the file automatically");
+    }
+}
+
 const struct finding_row findings_of_nodes[] = {
     { "node-down", FINDING_WARNING, 0, findings_find_down, "nothing for now: it serves no slots",
         FINDING_AT_NODE },
@@ -489,5 +505,7 @@ const struct finding_row findings_of_nodes[] = {
         "connections to it were briefly lost", FINDING_AT_NODE },
     { "node-changing", FINDING_NOTE, 0, findings_find_changing, "nothing", FINDING_AT_NODE,
         .shown_by_status = true, .is_announcement = true },
+    { "nodes-conf-unsaved", FINDING_WARNING, 0, findings_find_unsaved_conf,
+        "nothing, until this node is restarted", FINDING_AT_NODE },
     { NULL },
 };

@@ -275,11 +275,11 @@ struct model_node {
     struct model_view view; /* its CLUSTER NODES */
     /* Another node has reported a new role or epoch for this one, so poll.c polls it early. */
     bool outdated;
-    int64_t active_tasks; /* atomic slot migrations of Redis, in both directions */
-    bool waits_for_disk;  /* slotd that is down until it can write nodes.conf */
-    bool says_ok;         /* its cluster_state is ok */
-    uint64_t says_epoch;  /* its current epoch */
-    bool seed;            /* a user named it: it stays even if no other node knows it */
+    int64_t active_tasks;  /* atomic slot migrations of Redis, in both directions */
+    bool has_unsaved_conf; /* its last attempt to write nodes.conf has failed */
+    bool says_ok;          /* its cluster_state is ok */
+    uint64_t says_epoch;   /* its current epoch */
+    bool seed;             /* a user named it: it stays even if no other node knows it */
     bool member; /* it has been in a cluster with other nodes, or was the only one, with slots */
 
     struct model_figures figures;

@@ -36,6 +36,7 @@ static const char *const setting_names[] = {
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_AOF_PREAMBLE] = "aof-use-rdb-preamble",
     [SETTING_ON_SIGTERM] = "shutdown-on-sigterm",
+    [SETTING_SAVE_BEHAVIOR] = "cluster-config-save-behavior",
     [SETTING_DIR] = "dir",
     [SETTING_RDB_FILE] = "dbfilename",
     [SETTING_AOF_DIR] = "appenddirname",

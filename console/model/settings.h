@@ -32,6 +32,7 @@ enum setting {
     SETTING_RDB_FORMAT, /* only slotd has it */
     SETTING_AOF_PREAMBLE,
     SETTING_ON_SIGTERM,
+    SETTING_SAVE_BEHAVIOR,
     SETTING_DIR,
     SETTING_RDB_FILE,
     SETTING_AOF_DIR,

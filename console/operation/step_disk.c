@@ -1,4 +1,4 @@
-/* Nodes exit if they can't save nodes.conf, which they do whenever any node joins,
+/* Redis and Valkey exit if they can't save nodes.conf, which they do whenever any node joins,
  * leaves, changes its role or receives a slot. On a full disk, that loses all keys that the node
  * has not saved. INFO shows a full disk only after a background save has failed. So before such an
  * operation, all nodes are asked to save that file, with CLUSTER SAVECONFIG, whose failure is
@@ -50,6 +50,30 @@ static bool step_disk_has_failed(const struct operation *operation, const struct
     return false;
 }
 
+static bool step_disk_keeps_running(const struct model_node *node)
+{
+    return node->settings.known[SETTING_SAVE_BEHAVIOR]
+               ? strcmp(node->settings.values[SETTING_SAVE_BEHAVIOR], "best-effort") == 0
+               : model_node_is_slotd(node);
+}
+
+/* Whether the plan gives the node slots or a role that it would forget in a restart. A failover
+ * counts only if it can wait. */
+static bool step_disk_is_assigned(const struct operation *operation, int index)
+{
+    const struct plan *plan = &operation->plan;
+    for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count;
+         step++) {
+        bool assigns = step->kind == PLAN_FAILOVER_STEP
+                           ? plan->mode == PLAN_FAILOVER_PLAIN
+                           : step->kind == PLAN_MOVE || step->kind == PLAN_REPLICATE ||
+                                 step->kind == PLAN_ADD_SLOTS || step->kind == PLAN_MEET;
+        if (assigns && step_node_index(operation, step->node) == index)
+            return true;
+    }
+    return false;
+}
+
 /* Whether an election succeeds even if the primaries with full disks exit instead of voting. */
 static bool step_disk_has_votes(const struct operation *operation)
 {
@@ -59,7 +83,7 @@ static bool step_disk_has_votes(const struct operation *operation)
         const struct model_node *node = model->nodes[i];
         primaries += node->slot_count > 0;
         voters += node->slot_count > 0 && !model_node_is_lost(node) &&
-                  !step_disk_has_failed(operation, node);
+                  (!step_disk_has_failed(operation, node) || step_disk_keeps_running(node));
     }
     return voters > primaries / 2;
 }
@@ -101,7 +125,7 @@ static bool step_disk_may_exit(const struct operation *operation, int index, int
     const struct model_node *node = model->nodes[index];
     if (successor == MODEL_NOBODY || successor == index)
         return false;
-    if (node->waits_for_disk || (node->figures.keys <= 0 && node->slot_count == 0))
+    if (node->figures.keys <= 0 && node->slot_count == 0)
         return true;
     if (node->replica)
         return step_disk_is_redundant(model, index, successor);
@@ -117,7 +141,9 @@ static int step_disk_find_obstacle(const struct operation *operation, int succes
     const struct model *model = operation->options.model;
     for (int i = 0; i < (int)model->node_count; i++)
         if (step_disk_has_failed(operation, model->nodes[i]) &&
-            !step_disk_may_exit(operation, i, successor))
+            (step_disk_keeps_running(model->nodes[i])
+                    ? step_disk_is_assigned(operation, i)
+                    : !step_disk_may_exit(operation, i, successor)))
             return i;
     return MODEL_NOBODY;
 }
@@ -137,10 +163,13 @@ static void step_disk_refuse(struct operation *operation, int index)
             ". Or let its replica take over: slotctl failover %s", name);
     step_write_resume(operation, 0);
     step_end(operation, OPERATION_FAILED,
-        "%s can't write its nodes.conf, so any change to the cluster can make it exit and lose the "
-        "keys that it hasn't saved. First make sure that its directory is writable and has a "
-        "megabyte of free space%s",
-        name, other_way);
+        "%s can't write its nodes.conf, so %s. First make sure that its directory is writable and "
+        "has a megabyte of free space%s",
+        name,
+        step_disk_keeps_running(node)
+            ? "it would forget this change in a restart"
+            : "any change to the cluster can make it exit and lose the keys that it hasn't saved",
+        other_way);
 }
 
 static void step_disk_decide(struct operation *operation)
@@ -154,11 +183,15 @@ static void step_disk_decide(struct operation *operation)
         step_disk_refuse(operation, obstacle);
         return;
     }
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (step_disk_has_failed(operation, model->nodes[i]) && !model->nodes[i]->waits_for_disk)
-            step_log(operation, "warning: %s can't write its nodes.conf, and may exit%s",
-                finding_node_name(model, i).text,
-                model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!step_disk_has_failed(operation, model->nodes[i]))
+            continue;
+        bool stays = step_disk_keeps_running(model->nodes[i]);
+        step_log(operation, "warning: %s can't write its nodes.conf, and %s%s",
+            finding_node_name(model, i).text,
+            stays ? "must not be restarted until it can" : "may exit",
+            !stays && model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
+    }
     step_disk_free(operation);
     step_begin(operation);
 }

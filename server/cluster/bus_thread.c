@@ -28,12 +28,10 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/random.h>
-#include <unistd.h>
 
 enum {
     CHORES_MS = 950, /* a little less than a second, as ticks may come a little early */
     BACKLOG = 511,
-    SAVE_RETRY_MS = 250,
     CLOCK_STEP_MS = 1000, /* a wall clock that differs more from the bus clock has been set */
 };
 
@@ -64,16 +62,14 @@ static struct {
     bool must_empty;       /* not all keys are deleted yet; no slot is served until then */
     int64_t pause_until;   /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;        /* clients are not served: see bus_thread_watch_workers */
+    bool has_saved;        /* nodes.conf was written at least once */
     bool running, stopping;
     bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
-    atomic_bool waits_for_disk;      /* read by any thread */
-    atomic_bool is_shutting_down;    /* set by the main thread */
+    atomic_bool is_unsaved;          /* read by any thread */
 } bus_thread;
-
-const char bus_thread_save_failed[] = "error saving the cluster node config";
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
 static int64_t bus_thread_now(void)
@@ -217,85 +213,52 @@ static bool bus_thread_write_conf(bool sync, struct error *error)
 {
     struct buffer text = { 0 };
     saved_state_write(bus_thread.cluster, &text);
-    bool ok = nodes_conf_save(bus_thread.conf, buffer_bytes(&text), sync, error);
+    bool is_retry = bus_thread_is_unsaved();
+    bool ok = nodes_conf_save(bus_thread.conf, buffer_bytes(&text), sync || is_retry, error);
     buffer_free(&text);
+    if (ok && is_retry) {
+        log_write(LOG_WARNING, "The cluster configuration file is up to date again");
+        atomic_store(&bus_thread.is_unsaved, false);
+    }
+    bus_thread.has_saved |= ok;
     return ok;
 }
 
 /* The test comes first, because a failed write can leave the file in need of a sync. */
 bool bus_thread_save_conf(struct error *error)
 {
-    if (!nodes_conf_is_writable(bus_thread.conf))
-        return error_set(error, "%s: its directory is not writable", bus_thread_save_failed);
-    return bus_thread_write_conf(true, error) || error_prefix(error, "%s", bus_thread_save_failed);
+    return (nodes_conf_is_writable(bus_thread.conf, error) && bus_thread_write_conf(true, error)) ||
+           error_prefix(error, "error saving the cluster node config");
 }
 
-static size_t bus_thread_count_all_keys(void *context);
-
-static bool bus_thread_may_have_last_copy(void)
+bool bus_thread_is_unsaved(void)
 {
-    if (bus_thread_count_all_keys(NULL) == 0 || bus_thread_is_deposed())
-        return false;
-    struct cluster_replication replication = bus_thread.hooks->replication();
-    return bus_thread.follows ? !replication.link_up : replication.online_replicas == 0;
+    return atomic_load(&bus_thread.is_unsaved);
 }
 
-/* Whether the unsaved change gives this node slots or a new config epoch. If it were announced much
- * later, it would discard the writes that another owner has accepted since. */
-static bool bus_thread_has_unsaved_claim(void)
-{
-    struct cluster_view *view = cluster_view_create(bus_thread.cluster, bus_thread.view);
-    const struct cluster_view_node *now = &view->nodes[view->myself],
-                                   *before = &bus_thread.view->nodes[bus_thread.view->myself];
-    bool claims = now->slot_count > before->slot_count ||
-                  (now->slot_count > 0 && now->config_epoch > before->config_epoch);
-    cluster_view_free(view);
-    return claims;
-}
-
-/* No other node may hear of a change that isn't saved. So this thread does nothing else meanwhile,
- * just as if the write were hanging. Returns false if the server is shutting down. */
-static bool bus_thread_wait_for_disk(void)
-{
-    struct error error;
-    log_write(LOG_WARNING,
-        "Not exiting, because this node may hold the only copy of its keys. It will reply with "
-        "CLUSTERDOWN and ignore the cluster bus until the cluster configuration file is writable");
-    bus_thread.hooks->state(false, false);
-    bus_thread.hooks->lease(clock_unix_ms(), true);
-    bus_thread.reported_ok = false;
-    atomic_store(&bus_thread.waits_for_disk, true);
-    do {
-        usleep(SAVE_RETRY_MS * 1000);
-        if (atomic_load(&bus_thread.is_shutting_down))
-            return false;
-    } while (!bus_thread_write_conf(true, &error));
-    atomic_store(&bus_thread.waits_for_disk, false);
-    log_write(LOG_WARNING, "Saved the cluster configuration file. Rejoining the cluster");
-    return true;
-}
-
-bool bus_thread_is_waiting_for_disk(void)
-{
-    return atomic_load(&bus_thread.waits_for_disk);
-}
-
-void bus_thread_stop_waiting(void)
-{
-    atomic_store(&bus_thread.is_shutting_down, true);
-}
-
-/* Returns only when the file is saved. A node that exits is replaced sooner than one that waits. */
+/* A node can't know that another copy of its keys will survive, so by default it exits only if this
+ * is its first save. */
 static void bus_thread_handle_unsaved(const struct error *error)
 {
-    log_write(LOG_WARNING, "%s", error->text);
-    if (bus_thread_may_have_last_copy() && !bus_thread_has_unsaved_claim() &&
-        bus_thread_wait_for_disk())
+    if (!bus_thread.has_saved ||
+        config_number(CONFIG_CLUSTER_CONFIG_SAVE_BEHAVIOR) == CONFIG_SAVE_SYNC) {
+        log_write(LOG_WARNING, "%s", error->text);
+        log_write(LOG_WARNING, "Exiting. Make sure that the cluster-config-file can be written, "
+                               "then start the node again");
+        _Exit(EXIT_FAILURE);
+    }
+    if (atomic_exchange(&bus_thread.is_unsaved, true))
         return;
-    log_write(LOG_WARNING, "Exiting, because losing this node's votes and epochs could leave two "
-                           "primaries serving the same slots. Make sure that the "
-                           "cluster-config-file can be written, then start the node again");
-    _Exit(EXIT_FAILURE);
+    log_write(LOG_WARNING, "%s", error->text);
+    log_write(LOG_WARNING, "This node keeps running, and retries once per second. If it restarts "
+                           "before that succeeds, it will have an outdated cluster configuration");
+}
+
+/* Syncs the last save, or repeats it if it has failed. */
+static bool bus_thread_flush_conf(struct error *error)
+{
+    return bus_thread_is_unsaved() ? bus_thread_write_conf(true, error)
+                                   : nodes_conf_sync(bus_thread.conf, error);
 }
 
 static void bus_thread_save(const struct cluster_effect *effect)
@@ -614,7 +577,7 @@ static void bus_thread_on_tick(evutil_socket_t fd, short what, void *arg)
     bus_thread.chores_time = bus_thread_now();
     bus_thread_publish_view(); /* even if nothing has changed: for the times of pings and pongs */
     struct error error;
-    if (!nodes_conf_sync(bus_thread.conf, &error))
+    if (!bus_thread_flush_conf(&error))
         bus_thread_handle_unsaved(&error);
     atomic_store(&bus_thread.link_memory, bus_memory(bus_thread.bus));
 }
@@ -653,7 +616,7 @@ static void bus_thread_publish_queued(struct cluster *cluster, int64_t now, void
 
 void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message)
 {
-    if (!bus_thread_is_waiting_for_disk() && publish_queue_add(sharded, channel, message))
+    if (publish_queue_add(sharded, channel, message))
         bus_thread_post(bus_thread_publish_queued, NULL, NULL);
 }
 
@@ -738,7 +701,7 @@ static size_t bus_thread_count_all_keys(void *context)
 
 static bool bus_thread_can_save(void *context)
 {
-    return nodes_conf_is_writable(bus_thread.conf);
+    return nodes_conf_is_writable(bus_thread.conf, NULL);
 }
 
 static bool bus_thread_has_replica(void *context, const char *ip, int port, bool online)
@@ -813,6 +776,9 @@ static void *bus_thread_run(void *arg)
         event_base_loop(bus_thread.base, EVLOOP_ONCE);
         bus_thread_end_round();
     }
+    struct error error;
+    if (!bus_thread_flush_conf(&error))
+        log_write(LOG_WARNING, "%s", error.text);
     return NULL;
 }
 

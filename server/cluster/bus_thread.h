@@ -63,16 +63,10 @@ void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message
 /* When the data is loaded, before bus_thread_start(): see cluster_verify_keys(). */
 void bus_thread_data_loaded(void);
 
-/* Saves and syncs nodes.conf. A failure is not fatal; the error begins with
- * bus_thread_save_failed, as in Redis. In the bus thread. */
+/* CLUSTER SAVECONFIG: saves and syncs nodes.conf. A failure is never fatal. In the bus thread. */
 bool bus_thread_save_conf(struct error *error);
-extern const char bus_thread_save_failed[];
-/* Whether a change can't be saved to nodes.conf, and the node hasn't exited because it may have the
- * last copy of its keys. Nothing that is posted runs until the file is saved, and published
- * messages are dropped. Any thread. */
-bool bus_thread_is_waiting_for_disk(void);
-/* From now on, the process exits instead. For a shutdown, before any thread is joined. */
-void bus_thread_stop_waiting(void);
+/* Whether nodes.conf may be out of date, because the last save has failed. Any thread. */
+bool bus_thread_is_unsaved(void);
 
 /* The socket of a link, for CLUSTER LINKS. In the bus thread. */
 struct bus_thread_link {

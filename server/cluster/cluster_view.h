@@ -90,7 +90,7 @@ void cluster_view_render_node(
 void cluster_view_render_nodes(
     const struct cluster_view *view, unsigned client, struct buffer *out);
 /* The reply of CLUSTER INFO; links_closed: see bus_thread_links_closed(); is_unsaved: see
- * bus_thread_is_waiting_for_disk(). */
+ * bus_thread_is_unsaved(). */
 void cluster_view_render_info(
     const struct cluster_view *view, uint64_t links_closed, bool is_unsaved, struct buffer *out);
 

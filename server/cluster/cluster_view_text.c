@@ -146,10 +146,10 @@ void cluster_view_render_info(
         "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
         "cluster_slots_pfail:%u\r\ncluster_slots_fail:%u\r\ncluster_known_nodes:%zu\r\n"
         "cluster_size:%u\r\ncluster_current_epoch:%" PRIu64 "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
-        view->ok && !is_unsaved ? "ok" : "fail", assigned, assigned - failing - failed, failing,
-        failed, view->node_count, view->size, view->current_epoch, cluster_view_my_epoch(view));
+        view->ok ? "ok" : "fail", assigned, assigned - failing - failed, failing, failed,
+        view->node_count, view->size, view->current_epoch, cluster_view_my_epoch(view));
     if (is_unsaved)
-        buffer_append_text(out, "cluster_config_save_status:waiting\r\n");
+        buffer_append_text(out, "cluster_config_save_status:err\r\n");
     cluster_view_render_message_counts(view->sent, "sent", out);
     cluster_view_render_message_counts(view->received, "received", out);
     cluster_view_render_bytes(view->bytes_sent, "sent", out);

@@ -90,7 +90,7 @@ void manual_failover_invited(
     if (replication.disk_failed_ms > 0 || replication.is_stopping)
         return;
     if (!cluster->host.can_save(cluster->host.context))
-        return; /* this node would exit when it saves the epoch of the election */
+        return; /* this node couldn't save its new role */
     cluster_log(cluster, LOG_NOTICE, "The primary %s and asks this node to take over",
         disk_failed ? "can't write to its disk" : "is shutting down");
     manual_failover_begin(cluster, false);

@@ -349,10 +349,11 @@ bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, stru
     return !sync || nodes_conf_sync(conf, error);
 }
 
-bool nodes_conf_is_writable(const struct nodes_conf *conf)
+bool nodes_conf_is_writable(const struct nodes_conf *conf, struct error *error)
 {
     int fd = open(conf->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    bool writable = (fd >= 0 && fsync(fd) == 0) || nodes_conf_is_out_of_space(errno);
+    bool writable = (fd >= 0 && fsync(fd) == 0) || nodes_conf_is_out_of_space(errno) ||
+                    error_set(error, "cannot create %s: %s", conf->temporary, strerror(errno));
     if (fd >= 0) {
         unlink(conf->temporary);
         close(fd);

@@ -25,7 +25,7 @@ bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, stru
 bool nodes_conf_sync(struct nodes_conf *conf, struct error *error);
 /* Tests whether a file can be created and synced beside it, which may take milliseconds. A disk
  * that is only full counts as writable, because space is reserved. */
-bool nodes_conf_is_writable(const struct nodes_conf *conf);
+bool nodes_conf_is_writable(const struct nodes_conf *conf, struct error *error);
 /* Closes and unlocks the file and frees `conf`; NULL is fine. */
 void nodes_conf_close(struct nodes_conf *conf);
 

@@ -5,8 +5,9 @@
  * (stop-writes-on-bgsave-error). The node still serves reads and votes, so it invites its replicas
  * in turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
  * declines if its own disk is no better. Redis and Valkey ignore the invitation. If the disk is not
- * just full, and nodes.conf can't be saved either, the election makes this node exit. It then
- * invites a replica only if the other primaries can elect it.
+ * just full, and nodes.conf can't be saved either, the election can make this node exit
+ * (cluster-config-save-behavior). It then invites a replica only if the other primaries can elect
+ * it.
  *
  * The disk hangs, and may block the threads that serve clients and replicas. The node stops sending
  * messages on the bus, as a redis-server does in this case, and so counts as failed after another

@@ -59,8 +59,7 @@ static void cluster_command_info(struct call *call)
     if (!view)
         return;
     struct buffer text = { 0 };
-    cluster_view_render_info(
-        view, bus_thread_links_closed(), bus_thread_is_waiting_for_disk(), &text);
+    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_is_unsaved(), &text);
     current_view_release(view);
     job_watch_write_count(&text);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));

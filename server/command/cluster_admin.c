@@ -111,11 +111,6 @@ static void cluster_admin_send(struct call *call, struct cluster_admin *job)
         cluster_admin_free(job);
         return;
     }
-    if (bus_thread_is_waiting_for_disk()) {
-        reply_error(call->reply, "%s: see the server's log", bus_thread_save_failed);
-        cluster_admin_free(job);
-        return;
-    }
     job->reply.protocol = call->reply->protocol;
     job->async_reply = async_reply_begin(call);
     bus_thread_post(cluster_admin_run, cluster_admin_finish, job);
@@ -486,12 +481,10 @@ void cluster_admin_setslot(struct call *call)
 
 /* ---- Roles and epochs ---- */
 
-/* A takeover that can't be saved would make the node exit. */
 static void cluster_admin_run_failover(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->ok = (job->choice != CLUSTER_FAILOVER_TAKEOVER || bus_thread_save_conf(&job->error)) &&
-              cluster_failover(cluster, (enum cluster_failover)job->choice, now, &job->error);
+    job->ok = cluster_failover(cluster, (enum cluster_failover)job->choice, now, &job->error);
 }
 
 void cluster_admin_failover(struct call *call)

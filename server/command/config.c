@@ -100,9 +100,9 @@ static void config_command_reply_when_set(struct call *call)
     bool waits_for_aof = (config_command_sets(call, "appendonly") ||
                              config_command_sets(call, "aof-disable-auto-gc")) &&
                          aof_switch_is_busy();
-    bool waits_for_bus =
-        config_is(CONFIG_CLUSTER_ENABLED) && !(condition_all() & CONDITION_LOADING) &&
-        !bus_thread_is_waiting_for_disk() && config_command_sets(call, "cluster-announce-*");
+    bool waits_for_bus = config_is(CONFIG_CLUSTER_ENABLED) &&
+                         !(condition_all() & CONDITION_LOADING) &&
+                         config_command_sets(call, "cluster-announce-*");
     void (*reply)(void *async_reply) =
         waits_for_aof ? config_command_reply_after_aof : config_command_reply_ok;
     if (!(waits_for_aof || waits_for_bus) || !async_reply_is_possible(call))

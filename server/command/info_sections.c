@@ -165,8 +165,7 @@ static void info_write_cluster_state(struct buffer *out)
     const struct cluster_view *view = current_view_hold();
     if (!view)
         return;
-    cluster_view_render_info(
-        view, bus_thread_links_closed(), bus_thread_is_waiting_for_disk(), out);
+    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_is_unsaved(), out);
     current_view_release(view);
     job_watch_write_count(out);
 }

@@ -280,6 +280,9 @@ enum config_version_check { CONFIG_KNOWN_VERSIONS, CONFIG_ALL_VERSIONS };
 /* The values of CONFIG_RDB_FORMAT: whose format is written where Redis and Valkey differ. */
 enum config_rdb_format { CONFIG_RDB_REDIS, CONFIG_RDB_VALKEY };
 
+/* cluster-config-save-behavior */
+enum config_save_behavior { CONFIG_SAVE_SYNC, CONFIG_SAVE_BEST_EFFORT };
+
 /* Who may use a dangerous command: nobody, any client, or clients on this machine only. */
 enum config_permission { CONFIG_NOBODY, CONFIG_ANYONE, CONFIG_LOCAL };
 

@@ -35,8 +35,6 @@ static const struct {
         "nodes that were removed with CLUSTER FORGET are always ignored for 60 seconds" },
     { "cluster-compatibility-sample-ratio",
         "slotd does not check whether commands would work in a cluster" },
-    { "cluster-config-save-behavior",
-        "a node that cannot write its cluster-config-file always exits, as with sync" },
     { "cluster-manual-failover-timeout", "the timeout of a manual failover is always 5 seconds" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "

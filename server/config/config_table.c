@@ -293,8 +293,8 @@ static const struct config_choice version_checks[] = { { "strict", CONFIG_KNOWN_
 static const struct config_choice rdb_formats[] = { { "redis", CONFIG_RDB_REDIS },
     { "valkey", CONFIG_RDB_VALKEY }, { NULL, 0 } };
 /* Choices for directives that have no effect. */
-static const struct config_choice save_behaviors[] = { { "sync", 0 }, { "best-effort", 1 },
-    { NULL, 0 } };
+static const struct config_choice save_behaviors[] = { { "sync", CONFIG_SAVE_SYNC },
+    { "best-effort", CONFIG_SAVE_BEST_EFFORT }, { NULL, 0 } };
 static const struct config_choice log_formats[] = { { "legacy", 0 }, { "logfmt", 1 }, { NULL, 0 } };
 static const struct config_choice log_timestamps[] = { { "legacy", 0 }, { "iso8601", 1 },
     { "milliseconds", 2 }, { NULL, 0 } };
@@ -408,7 +408,7 @@ const struct directive config_directives[] = {
         0, 100, "0"),
     TEXT("cluster-config-file", NULL, CLUSTER_CONFIG_FILE, IMMUTABLE, "nodes.conf",
         config_check_cluster_config_file),
-    CHOICE("cluster-config-save-behavior", CLUSTER_CONFIG_SAVE_BEHAVIOR, IGNORED, "sync",
+    CHOICE("cluster-config-save-behavior", CLUSTER_CONFIG_SAVE_BEHAVIOR, 0, "best-effort",
         save_behaviors, NULL),
     NUMBER("cluster-databases", NULL, CLUSTER_DATABASES, IMMUTABLE | HIDDEN, 1, 1024, "1"),
     BOOL("cluster-enabled", NULL, CLUSTER_ENABLED, IMMUTABLE, "no"),

@@ -727,32 +727,27 @@ static void break_disk(struct node *node, bool breaks)
         0);
 }
 
+/* The primary fails without closing its connections, and the voter's disk is unwritable, too. */
 Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 10000\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
-    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *primary = cluster->nodes[0], *voter = cluster->nodes[1],
+                *replica = cluster->nodes[3];
+    const char *options = scratch_printf("-p %d", node_port(voter));
     cluster_fill(cluster, "k", 100);
     wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
-    node_expect(replica, "1", "CLIENT KILL TYPE master");
-    wait_until(20000, node_info_is(replica, "master_link_status", "down"));
     break_disk(replica, true);
-    cr_expect(slotctl("%s --yes reshard --to %d --range 16383", options,
-                  node_port(cluster->nodes[1])) == 1 &&
+    break_disk(voter, true);
+    cr_expect(slotctl("%s --yes reshard --to %d --range 16383", options, node_port(voter)) == 1 &&
                   slotctl_printed("can't write its nodes.conf"),
         "%s", slotctl_output);
-    node_kill(primary);
-    cr_assert(wait_for(40000, slotctl_finds(options, "nodes-conf-unsaved", "problem", "only copy")),
-        "%s", slotctl_output);
-    cr_expect_eq(slotctl("%s --yes fix --accept-loss all", options), 1, "%s", slotctl_output);
-    int64_t memory = node_info_number(replica, "used_memory");
-    const char *message = scratch_printf("%0100000d", 0);
-    for (int i = 0; i < 100; i++)
-        node_expect(replica, "0", "PUBLISH channel %s", message);
-    cr_expect_lt(node_info_number(replica, "used_memory"), memory + 5000000);
-    break_disk(replica, false);
+    node_pause(primary);
     wait_until(60000, node_has_role(replica, "master"));
+    node_kill(primary);
+    break_disk(voter, false);
+    cr_assert(wait_for(40000,
+                  slotctl_finds(options, "nodes-conf-unsaved", "warning", node_port_text(replica))),
+        "%s", slotctl_output);
     node_restart(primary);
     cluster_wait_ok(cluster, 60000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 100), 0);

@@ -287,15 +287,17 @@ Test(full_disk, a_node_that_cannot_save_nodes_conf_keeps_the_last_copy, CASE_TES
     node_expect(node, "OK", "SET k v");
     cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
     cr_expect(strstr(node_text(node, "CLUSTER SAVECONFIG"), "error saving"));
-    struct raw *raw = raw_open(node_port(node));
-    raw_send_text(raw, "CLUSTER DELSLOTS 1\r\n");
-    wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "save_status:waiting") != NULL);
-    cr_expect(strstr(node_text(node, "SET k w"), "CLUSTERDOWN"));
+    node_expect(node, "OK", "CLUSTER DELSLOTS 1 2");
+    node_expect(node, "OK", "CLUSTER ADDSLOTS 2");
+    cr_expect(strstr(node_text(node, "CLUSTER INFO"), "save_status:err"));
+    node_expect(node, "v", "SET k w GET");
     cr_assert_eq(rmdir(temporary), 0);
-    cr_expect(bytes_is(raw_read_reply(raw, 20000), "+OK\r\n"));
-    wait_until(20000, strcmp(node_text(node, "SET k w GET"), "v") == 0);
+    wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "save_status:err") == NULL);
+    cr_expect(strstr(file_read(node_path(node, "nodes.conf"), NULL), " 0 2-16383"));
+    node_expect(node, "OK", "CONFIG SET cluster-config-save-behavior sync");
     cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
-    raw_send_text(raw, "CLUSTER ADDSLOTS 1\r\n"); /* a claim must not be announced late */
+    struct raw *raw = raw_open(node_port(node));
+    raw_send_text(raw, "CLUSTER ADDSLOTS 1\r\n");
     cr_expect_eq(node_wait_exit(node, 20000), W_EXITCODE(1, 0));
     raw_close(raw);
 }

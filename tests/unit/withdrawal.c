@@ -124,7 +124,7 @@ Test(withdrawal, only_a_replica_whose_disk_works_takes_over)
     }
 }
 
-/* A node that can't save nodes.conf would exit in the election. */
+/* A node that can't save nodes.conf may exit in the election. */
 Test(withdrawal, no_election_depends_on_a_read_only_disk)
 {
     for (unsigned primaries = 2; primaries <= 3; primaries++) {
