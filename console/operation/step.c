@@ -268,6 +268,14 @@ void step_write_resume(struct operation *operation, int node)
     buffer_free(&command);
 }
 
+static void step_report_evictions(struct operation *operation)
+{
+    struct format keys;
+    size_t len = strlen(operation->report.text);
+    text_print(operation->report.text + len, sizeof operation->report.text - len,
+        "; in total, %s lost to eviction", format_keys(&keys, operation->keys_evicted));
+}
+
 void step_end(struct operation *operation, enum operation_outcome outcome, const char *format, ...)
 {
     if (operation->report.outcome != OPERATION_RUNNING)
@@ -276,6 +284,8 @@ void step_end(struct operation *operation, enum operation_outcome outcome, const
     va_start(args, format);
     text_vprint(operation->report.text, sizeof operation->report.text, format, args);
     va_end(args);
+    if (outcome != OPERATION_SUCCEEDED && operation->keys_evicted > 0)
+        step_report_evictions(operation);
     step_election_report(operation);
     step_followers_report(operation);
     operation->report.outcome = outcome;

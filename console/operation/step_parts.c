@@ -111,17 +111,6 @@ static void step_parts_write_state(struct operation *operation)
     buffer_free(&half);
 }
 
-/* The end of the report's text; empty if no keys were evicted. */
-static struct finding_text step_parts_describe_evictions(const struct operation *operation)
-{
-    struct finding_text text = { "" };
-    struct format keys;
-    if (operation->keys_evicted > 0)
-        text_print(text.text, sizeof text.text, "; in total, %s lost to eviction",
-            format_keys(&keys, operation->keys_evicted));
-    return text;
-}
-
 /* The end of the report's text; empty unless a node may have lost keys in a restart. Nodes that
  * aren't moving slots right now are known only from the model. */
 static struct finding_text step_parts_describe_restart(struct operation *operation)
@@ -159,8 +148,8 @@ static void step_parts_advise_next(struct operation *operation, int entry)
 static void step_parts_end_restarted(struct operation *operation, const char *restart)
 {
     step_parts_advise_next(operation, step_current(operation)->node);
-    step_end(operation, OPERATION_FAILED, "%u of %u slots were moved%s%s", operation->slots_done,
-        operation->slots_total, restart, step_parts_describe_evictions(operation).text);
+    step_end(operation, OPERATION_FAILED, "%u of %u slots were moved%s", operation->slots_done,
+        operation->slots_total, restart);
 }
 
 static void step_parts_end_failed(struct operation *operation, const struct operation *part)
@@ -173,11 +162,10 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
         step_parts_advise_check(operation, entry); /* nothing is left to resume */
     else
         step_write_resume(operation, entry);
-    step_end(operation, OPERATION_FAILED, "%s%s%s", part->report.text,
+    step_end(operation, OPERATION_FAILED, "%s%s", part->report.text,
         move->roles.restarted && !move->count.are_lost
             ? ""
-            : step_parts_describe_restart(operation).text,
-        step_parts_describe_evictions(operation).text);
+            : step_parts_describe_restart(operation).text);
 }
 
 static void step_parts_end_cancelled(struct operation *operation, const char *restart)
@@ -198,12 +186,12 @@ static void step_parts_end_cancelled(struct operation *operation, const char *re
             format_slots(&rolled_back).text);
     step_parts_advise_next(
         operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
-    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s%s",
+    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s",
         operation->slots_done, operation->slots_total, finished_text, back_text,
         step_parts_describe_unreached(
             operation, any_finished || any_back ? "" : "; no slot is open")
             .text,
-        restart, step_parts_describe_evictions(operation).text);
+        restart);
 }
 
 /* --- which moves run together --- */
