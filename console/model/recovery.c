@@ -469,15 +469,16 @@ static bool recovery_has_unclaimed_keys(const struct model *model, const struct 
            (former == MODEL_NOBODY || model_node_is_lost(model->nodes[former]));
 }
 
-/* Whether a replica may have a file with keys that it can't serve: from SHUTDOWN SAVE, or from a
- * full synchronization that has failed. Redis and Valkey write that file even without save rules,
- * and even if they can't load it. */
+/* Whether a replica may have a file with keys that it can't serve: from SHUTDOWN SAVE, from before
+ * a slot move emptied it, or from a full synchronization that has failed. Redis and Valkey write
+ * the last one even without save rules, and even if they can't load it. */
 static bool recovery_may_have_file(const struct model *model, const struct model_node *replica)
 {
     if (model_node_is_lost(replica))
         return !recovery_may_have_data(model, replica);
     return replica->figures.has_no_offset ||
-           (replica->figures.keys == 0 && replica->figures.link_down_for >= 0);
+           (replica->figures.keys == 0 && (replica->figures.link_down_for >= 0 ||
+                                              model_node_saving(replica) != MODEL_SAVES_NOTHING));
 }
 
 /* A node that is only cut off from the others still has its keys in memory. */

@@ -165,10 +165,10 @@ static void step_count_end(struct operation *operation, const struct move_shortf
         step_count_fail(operation->move, "the move was stopped because its target restarted");
     }
     step_count_report_evictions(operation, shortfall->evicted);
-    if (!count->are_lost && !step_move_empties_source(operation) &&
-        interrupted_find_drained(operation->options.model, &count->record.ids[MOVE_SOURCE]) !=
-            MODEL_NOBODY) {
-        /* The target may still fail before the source is emptied. */
+    if (!count->are_lost && (step_move_empties_source(operation) ||
+                                interrupted_find_drained(operation->options.model,
+                                    &count->record.ids[MOVE_SOURCE]) != MODEL_NOBODY)) {
+        /* The target may still fail before the operation ends. */
         for (unsigned s = 0; is_settled && s < SLOT_COUNT; s++)
             if (slot_set_has(&shortfall->slots, s))
                 move_record_save_slot(count->file, &count->record, s);

@@ -765,6 +765,33 @@ Test(console_membership, a_shard_that_two_reshards_empty_cannot_replace_a_failed
     terminal_end(terminal);
 }
 
+Test(console_membership, the_file_of_an_emptied_source_is_named_if_the_target_fails, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start_nodes(
+        2, 0, "save 3600 1\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 1000\n");
+    cluster_form_unevenly(cluster, 1);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(source));
+    cluster_fill(cluster, "k", 1000);
+    node_expect(source, "OK", "SAVE");
+    node_expect(target, "OK", "SAVE");
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("reshard --to %d --range 0-99", node_port(target)));
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has joined another shard");
+    node_kill(target);
+    terminal_wait(terminal, 30000, "all slots have moved, but");
+    terminal_end(terminal);
+    slotctl("%s --json check", options);
+    cr_expect(slotctl_printed(scratch_printf("copy the files of %d", node_port(source))), "%s",
+        slotctl_output);
+    node_restart(target);
+    cr_expect(wait_for(30000, slotctl_finds(options, "keys-lost", "warning", "may be lost")), "%s",
+        slotctl_output);
+    node_kill(target); /* a shutdown would wait for the replica */
+}
+
 Test(console_membership, keys_that_only_a_leaving_node_has_saved_are_saved_again, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(2, 1, "save 3600 1\n");
