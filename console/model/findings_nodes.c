@@ -475,12 +475,12 @@ static void findings_find_unsaved_conf(
         if (!model->nodes[i]->has_unsaved_conf || model->nodes[i]->contact != MODEL_ANSWERED)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s can't write its nodes.conf, so it would restart with an outdated cluster "
-            "configuration",
-            finding_node_name(model, i).text);
-        finding_advise(finding,
-            "don't restart this node. Make its directory writable or free up disk space "
-            "(its log shows the error), and it will save the file automatically");
+            "%s can't write its nodes.conf, so %s", finding_node_name(model, i).text,
+            model->nodes[i]->replica ? "it won't take over automatically if its primary fails"
+                                     : "a restart could undo changes to its role and slots");
+        finding_advise(finding, "make its directory writable or free up disk space (its log shows "
+                                "the error), and it will save the file automatically. Until then, "
+                                "restart it only if it is a replica and is in sync");
     }
 }
 
@@ -506,6 +506,6 @@ const struct finding_row findings_of_nodes[] = {
     { "node-changing", FINDING_NOTE, 0, findings_find_changing, "nothing", FINDING_AT_NODE,
         .shown_by_status = true, .is_announcement = true },
     { "nodes-conf-unsaved", FINDING_WARNING, 0, findings_find_unsaved_conf,
-        "nothing, until this node is restarted", FINDING_AT_NODE },
+        "nothing, until a node of this shard fails or is restarted", FINDING_AT_NODE },
     { NULL },
 };

@@ -398,6 +398,9 @@ static bool model_is_better_replica(
         return a_json > b_json;
     if (a->figures.link_up && model_node_has_disk_error(a) != model_node_has_disk_error(b))
         return model_node_has_disk_error(b);
+    if (a->has_unsaved_conf != b->has_unsaved_conf &&
+        (a->figures.link_up || a->figures.offset == b->figures.offset))
+        return b->has_unsaved_conf;
     bool a_is_small = model_is_too_small(model, a), b_is_small = model_is_too_small(model, b);
     return a_is_small != b_is_small ? b_is_small : a->figures.offset > b->figures.offset;
 }
@@ -424,8 +427,10 @@ int model_saving_replica(const struct model *model, const struct model_node *pri
     bool is_complete = model_missing_keys(model, node) == 0 &&
                        !model_node_has_skipped_writes(node) &&
                        replica_json_of(model, node) != REPLICA_JSON_LACKS;
-    return is_complete && node->figures.link_up && !model_node_has_disk_error(node) ? best
-                                                                                    : MODEL_NOBODY;
+    return is_complete && node->figures.link_up && !model_node_has_disk_error(node) &&
+                   !node->has_unsaved_conf
+               ? best
+               : MODEL_NOBODY;
 }
 
 unsigned model_shard_replicas(

@@ -47,7 +47,7 @@ bool spare_is_denied(const struct model_node *node, const struct model_node *pri
 const char *spare_find_sync_obstacle(
     const struct model_node *node, const struct model_node *primary)
 {
-    if (model_node_has_disk_error(node) ||
+    if (model_node_has_disk_error(node) || node->has_unsaved_conf ||
         (model_node_has_disk_error(primary) && !model_node_is_slotd(primary)))
         return "one of the two nodes has disk errors";
     if (primary->figures.clients_max > 0 &&

@@ -205,9 +205,9 @@ static void config_change_on_saved(void *context, struct client_answer *answer)
     struct config_change *change = context;
     change->sent = NULL;
     if (reply_is_failed_save(answer->reply))
-        config_change_refused(change,
-            "it can't write its nodes.conf, so this change could make it exit. First free some "
-            "space on its disk");
+        config_change_refused(
+            change, "it can't write its nodes.conf, which records this change. First make sure "
+                    "that its directory is writable and has free space");
     else
         change->next++;
     config_change_go_on(change);

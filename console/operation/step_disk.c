@@ -189,7 +189,7 @@ static void step_disk_decide(struct operation *operation)
         bool stays = step_disk_keeps_running(model->nodes[i]);
         step_log(operation, "warning: %s can't write its nodes.conf, and %s%s",
             finding_node_name(model, i).text,
-            stays ? "must not be restarted until it can" : "may exit",
+            stays ? "must not be restarted while it is a primary" : "may exit",
             !stays && model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
     }
     step_disk_free(operation);

@@ -68,7 +68,7 @@ static struct {
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
-    atomic_bool is_unsaved;          /* read by any thread */
+    _Atomic int64_t unsaved_since;   /* when saves began to fail, or 0; read by any thread */
 } bus_thread;
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
@@ -218,7 +218,7 @@ static bool bus_thread_write_conf(bool sync, struct error *error)
     buffer_free(&text);
     if (ok && is_retry) {
         log_write(LOG_WARNING, "The cluster configuration file is up to date again");
-        atomic_store(&bus_thread.is_unsaved, false);
+        atomic_store(&bus_thread.unsaved_since, 0);
     }
     bus_thread.has_saved |= ok;
     return ok;
@@ -233,23 +233,23 @@ bool bus_thread_save_conf(struct error *error)
 
 bool bus_thread_is_unsaved(void)
 {
-    return atomic_load(&bus_thread.is_unsaved);
+    return atomic_load(&bus_thread.unsaved_since) != 0;
 }
 
 /* A node can't know that another copy of its keys will survive, so by default it exits only if this
  * is its first save. */
 static void bus_thread_handle_unsaved(const struct error *error)
 {
+    if (bus_thread_is_unsaved())
+        return;
+    log_write(LOG_WARNING, "%s", error->text);
     if (!bus_thread.has_saved ||
         config_number(CONFIG_CLUSTER_CONFIG_SAVE_BEHAVIOR) == CONFIG_SAVE_SYNC) {
-        log_write(LOG_WARNING, "%s", error->text);
         log_write(LOG_WARNING, "Exiting. Make sure that the cluster-config-file can be written, "
                                "then start the node again");
         _Exit(EXIT_FAILURE);
     }
-    if (atomic_exchange(&bus_thread.is_unsaved, true))
-        return;
-    log_write(LOG_WARNING, "%s", error->text);
+    atomic_store(&bus_thread.unsaved_since, bus_thread_now());
     log_write(LOG_WARNING, "This node keeps running, and retries once per second. If it restarts "
                            "before that succeeds, it will have an outdated cluster configuration");
 }
@@ -650,7 +650,10 @@ static struct cluster_replication bus_thread_replication(void *context)
 {
     if (bus_thread_is_changing_shard())
         return (struct cluster_replication){ .age = -1 };
-    return bus_thread.hooks->replication();
+    struct cluster_replication replication = bus_thread.hooks->replication();
+    if (bus_thread_is_unsaved())
+        replication.unsaved_ms = bus_thread_now() - atomic_load(&bus_thread.unsaved_since) + 1;
+    return replication;
 }
 
 static size_t bus_thread_count_keys(void *context, unsigned number)

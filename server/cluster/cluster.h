@@ -67,6 +67,7 @@ struct cluster_replication {
     /* For how long a primary has refused writes because its disk reports errors, or a replica would
      * have done so; 0: there are none. */
     int64_t disk_failed_ms;
+    int64_t unsaved_ms; /* for how long saves of nodes.conf have been failing; 0: they succeed */
     int64_t disk_stalled_ms; /* for how long a write to the append-only file has not returned */
     bool behind; /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to

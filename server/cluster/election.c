@@ -171,6 +171,15 @@ static bool election_is_wanted(
                (node_is_failed(cluster->myself->primary) && !election_is_promised_away(cluster)));
 }
 
+/* A winner that restarts with its old nodes.conf would follow its own replica. That risk is taken
+ * only if an empty primary would serve the slots otherwise, or on request. */
+static bool election_awaits_disk(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    return replication->unsaved_ms > 0 && !replication->primary_lost_data &&
+           !election_is_manual(cluster);
+}
+
 static bool election_is_data_fresh(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -470,6 +479,12 @@ void election_check(struct cluster *cluster)
         election_log_reason(cluster,
             "Disconnected from master for longer than allowed. Please check the "
             "'cluster-replica-validity-factor' configuration option.");
+        return;
+    }
+    if (election_awaits_disk(cluster, &replication)) {
+        *election =
+            (struct election){ .epoch = election->epoch, .logged_reason = election->logged_reason };
+        election_log_reason(cluster, "This replica can't save its cluster configuration file.");
         return;
     }
     bool yields = election_yields(cluster, &replication);

@@ -2,8 +2,9 @@
  * replica take over. There are two cases.
  *
  * The disk reports errors: the append-only file can't be written, or a save has failed
- * (stop-writes-on-bgsave-error). The node still serves reads and votes, so it invites its replicas
- * in turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
+ * (stop-writes-on-bgsave-error). The same goes for nodes.conf, because only a replica can safely
+ * restart with an old one. The node still serves reads and votes, so it invites its replicas in
+ * turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
  * declines if its own disk is no better. Redis and Valkey ignore the invitation. If the disk is not
  * just full, and nodes.conf can't be saved either, the election can make this node exit
  * (cluster-config-save-behavior). It then invites a replica only if the other primaries can elect
@@ -79,7 +80,7 @@ void withdrawal_tick(struct cluster *cluster)
     if (cluster->config.failover_on_disk_failure && node_votes(cluster->myself))
         disk = cluster->host.replication(cluster->host.context);
     bool unfit = disk.disk_stalled_ms > timeout;
-    if (disk.disk_failed_ms > timeout)
+    if (disk.disk_failed_ms > timeout || disk.unsaved_ms > timeout)
         withdrawal_invite(cluster);
     else
         withdrawal->has_invited = false;

@@ -727,7 +727,7 @@ static void break_disk(struct node *node, bool breaks)
         0);
 }
 
-/* The primary fails without closing its connections, and the voter's disk is unwritable, too. */
+/* The primary fails without closing its connections, so the replica still seems to have a peer. */
 Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
@@ -742,13 +742,18 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
                   slotctl_printed("can't write its nodes.conf"),
         "%s", slotctl_output);
     node_pause(primary);
-    wait_until(60000, node_has_role(replica, "master"));
+    wait_until(
+        60000, node_log_has(replica, "Currently unable to failover: This replica can't save"));
     node_kill(primary);
     break_disk(voter, false);
     cr_assert(wait_for(40000,
                   slotctl_finds(options, "nodes-conf-unsaved", "warning", node_port_text(replica))),
         "%s", slotctl_output);
-    node_restart(primary);
+    cr_expect(node_has_role(replica, "slave"));
+    node_restart(primary); /* it is empty, so the replica takes over, and later hands back */
+    wait_until(
+        60000, node_log_has(replica, "Failover election won") && node_has_role(replica, "slave"));
+    cr_expect(strstr(node_text(replica, "CLUSTER FAILOVER"), "error saving"));
     cluster_wait_ok(cluster, 60000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 100), 0);
 }

@@ -288,13 +288,13 @@ Test(full_disk, a_node_that_cannot_save_nodes_conf_keeps_the_last_copy, CASE_TES
     cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
     cr_expect(strstr(node_text(node, "CLUSTER SAVECONFIG"), "error saving"));
     node_expect(node, "OK", "CLUSTER DELSLOTS 1 2");
+    node_expect(node, "OK", "CONFIG SET cluster-config-save-behavior sync"); /* not in effect yet */
     node_expect(node, "OK", "CLUSTER ADDSLOTS 2");
     cr_expect(strstr(node_text(node, "CLUSTER INFO"), "save_status:err"));
     node_expect(node, "v", "SET k w GET");
     cr_assert_eq(rmdir(temporary), 0);
     wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "save_status:err") == NULL);
     cr_expect(strstr(file_read(node_path(node, "nodes.conf"), NULL), " 0 2-16383"));
-    node_expect(node, "OK", "CONFIG SET cluster-config-save-behavior sync");
     cr_assert(mkdir(temporary, 0700) == 0 && unlink(node_path(node, "nodes.conf")) == 0);
     struct raw *raw = raw_open(node_port(node));
     raw_send_text(raw, "CLUSTER ADDSLOTS 1\r\n");
