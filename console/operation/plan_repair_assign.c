@@ -122,6 +122,8 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
 static bool plan_repair_knows_replicas(const struct repair *repair)
 {
     const struct model *model = repair->model;
+    int best = MODEL_NOBODY, found = 0;
+    int64_t most = 0;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
@@ -132,16 +134,24 @@ static bool plan_repair_knows_replicas(const struct repair *repair)
                 (primary->slot_count > 0 || node->figures.link_up ||
                     primary->figures.keys >= count)))
             continue;
-        struct format keys;
-        char why[480];
-        text_print(why, sizeof why,
-            "replica %s has %s, which may be those of these slots, and follows no primary that has "
-            "them. Run CLUSTER FAILOVER TAKEOVER on it, or on another such replica if that has "
-            "newer data. Then slotctl fix assigns the slots to the node that has their keys",
-            finding_node_name(model, i).text, format_keys(&keys, count));
-        return plan_repair_may_lose(repair, why);
+        found++;
+        if (count > most) {
+            best = i;
+            most = count;
+        }
     }
-    return true;
+    if (found == 0)
+        return true;
+    struct format keys;
+    char why[480];
+    text_print(why, sizeof why,
+        "replica %s has %s, which may be those of these slots, and follows no primary that has "
+        "them. %s. Then slotctl fix assigns the slots to the node that has their keys",
+        finding_node_name(model, best).text, format_keys(&keys, most),
+        found == 1 ? "Run CLUSTER FAILOVER TAKEOVER on it"
+                   : "Other such replicas may have newer data, so first run SAVE on each, and copy "
+                     "its RDB file. Run CLUSTER FAILOVER TAKEOVER on the most recent one");
+    return plan_repair_may_lose(repair, why);
 }
 
 /* The keys that lost primaries were last seen with, if all their slots were among these. */

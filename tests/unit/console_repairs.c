@@ -1011,6 +1011,24 @@ Test(console_repairs, slots_without_owner_are_no_reason_to_start_a_primary_that_
         &error, "First recover its shard, as slotctl check advises");
 }
 
+Test(console_repairs, of_replicas_that_follow_each_other_the_fuller_one_is_named)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "", "10923-16383");
+    fake_cluster_say(model, 7001, "db0:keys=300,expires=0\r\n");
+    fake_cluster_say(model, 7005, "db0:keys=6000,expires=0\r\n");
+    struct model_node *stale = model->nodes[fake_cluster_find(model, 7001)];
+    stale->replica = true;
+    stale->primary = model->nodes[fake_cluster_find(model, 7005)]->id;
+    for (int port = 7002; port <= 7003; port++)
+        slot_set_add_range(&model->nodes[fake_cluster_find(model, port)]->counted, 0, 5460);
+    expect_plan_refused(
+        plan_repair(model, fake_cluster_finding(model, "slots-without-owner"), NULL, &plan, &error),
+        &error, "7005 has 6,000 keys");
+    cr_expect(strstr(error.text, "SAVE on each"), "%s", error.text);
+}
+
 Test(console_repairs, slots_without_owner_wait_until_all_primaries_have_told_their_keys)
 {
     struct plan plan;
