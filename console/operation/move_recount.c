@@ -6,7 +6,7 @@
  *   3. Count all slots on the primaries involved, because a failover can leave keys behind.
  *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1.
  *
- * The record of a drain is kept until its source is empty, with the counts of its last comparison.
+ * The record of a drain is kept until the drain is over, with the counts of its last comparison.
  * It is compared again before the last slot leaves, and whenever its target has changed. */
 #include "console/operation/move_recount.h"
 #include "common/memory.h"
@@ -147,12 +147,35 @@ static int move_recount_find_drained(const struct move_recount *recount)
     return interrupted_find_drained(recount->model, &recount->record.ids[MOVE_SOURCE]);
 }
 
+/* The target, if the source has become its replica; otherwise NULL. */
+static const struct model_node *move_recount_find_followed(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]),
+        target = model_find_id(model, &recount->record.ids[MOVE_TARGET]);
+    return source != MODEL_NOBODY && target != MODEL_NOBODY &&
+                   plan_primary_of(model, source) == target
+               ? model->nodes[target]
+               : NULL;
+}
+
+/* If the emptied source follows the target, a drain lasts until some replica has the keys. */
+static bool move_recount_is_drain_over(const struct move_recount *recount)
+{
+    const struct model_node *target = move_recount_find_followed(recount);
+    int replica = target != NULL ? model_best_replica(recount->model, target) : MODEL_NOBODY;
+    return move_recount_find_drained(recount) == MODEL_NOBODY &&
+           (replica == MODEL_NOBODY || recount->model->nodes[replica]->figures.link_up);
+}
+
 /* The slots of the record that are open, or that the source's shard owns, perhaps again. */
 static int32_t move_recount_count_unmoved(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
     int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]);
     int primary = source != MODEL_NOBODY ? plan_primary_of(model, source) : MODEL_NOBODY;
+    if (move_recount_find_followed(recount) != NULL)
+        primary = MODEL_NOBODY;
     int32_t count = 0;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         count += recount->record.keys[s] > 0 &&
@@ -196,7 +219,7 @@ static void move_recount_end_complete(struct move_recount *recount)
         }
     }
     move_record_save_status(recount->file, &recount->record, status);
-    move_recount_close(recount, !any_open && move_recount_find_drained(recount) == MODEL_NOBODY);
+    move_recount_close(recount, !any_open && move_recount_is_drain_over(recount));
 }
 
 /* --- what the model says --- */
@@ -530,7 +553,7 @@ static void move_recount_open_next(struct move_recount *recount)
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
     else if (!move_recount_has_source(recount) && move_recount_is_up_to_date(recount))
-        move_recount_close(recount, move_recount_find_drained(recount) == MODEL_NOBODY);
+        move_recount_close(recount, move_recount_is_drain_over(recount));
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

@@ -780,6 +780,7 @@ Test(console_membership, the_file_of_an_emptied_source_is_named_if_the_target_fa
         ask(cluster, scratch_printf("reshard --to %d --range 0-99", node_port(target)));
     terminal_press(terminal, "y Enter");
     terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has joined another shard");
+    slotctl("%s status", options); /* must not discard the counts */
     node_kill(target);
     terminal_wait(terminal, 30000, "all slots have moved, but");
     terminal_end(terminal);
