@@ -741,6 +741,12 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
     cr_expect(slotctl("%s --yes reshard --to %d --range 16383", options, node_port(voter)) == 1 &&
                   slotctl_printed("can't write its nodes.conf"),
         "%s", slotctl_output);
+    node_expect(cluster->nodes[4], "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_expect(cluster->nodes[2], "OK", "CONFIG SET cluster-announce-hostname changed");
+    wait_until(20000, strstr(node_text(voter, "CLUSTER INFO"), "save_status:err") != NULL);
+    node_expect(primary, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s",
+        node_text(voter, "CLUSTER MYID"));
+    wait_until(20000, strstr(node_text(voter, "CLUSTER GETSLOTMIGRATIONS"), "can't save") != NULL);
     node_pause(primary);
     wait_until(
         60000, node_log_has(replica, "Currently unable to failover: This replica can't save"));
