@@ -476,11 +476,11 @@ static void findings_find_unsaved_conf(
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
             "%s can't write its nodes.conf, so %s", finding_node_name(model, i).text,
-            model->nodes[i]->replica ? "it won't take over automatically if its primary fails"
+            model->nodes[i]->replica ? "it may not take over automatically if its primary fails"
                                      : "a restart could undo changes to its role and slots");
-        finding_advise(finding, "make its directory writable or free up disk space (its log shows "
-                                "the error), and it will save the file automatically. Until then, "
-                                "restart it only if it is a replica and is in sync");
+        finding_advise(
+            finding, "don't restart it yet. Make its directory writable or free up disk space (its "
+                     "log shows the error), and it will save the file automatically");
     }
 }
 

@@ -711,7 +711,7 @@ bool recovery_has_candidate(const struct model *model, int primary)
 
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery)
 {
-    return recovery->can_be_elected &&
+    return recovery->can_be_elected && !model->nodes[recovery->replica]->has_unsaved_conf &&
            takeover_will_stand(model, model->nodes[recovery->replica]) &&
            recovery->replica == model_best_replica(model, model->nodes[primary]) &&
            !takeover_is_overdue(model, model->nodes[primary]);

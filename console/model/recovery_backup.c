@@ -32,7 +32,7 @@ static void recovery_backup_add_details(
         buffer_printf(out, " (%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
             node->figures.has_no_offset ? "; copy its files before SAVE overwrites them" : "",
-            model_node_has_disk_error(node)
+            model_node_has_disk_error(node) || node->has_unsaved_conf
                 ? "; first block its connection to the primary, and then fix its disk errors"
                 : "",
             strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0

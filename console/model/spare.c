@@ -126,7 +126,7 @@ static bool spare_can_substitute(const struct model_node *primary, const struct 
     const struct model_node *leaving)
 {
     enum model_saving saving = model_node_saving(primary);
-    return node->no_failover <= leaving->no_failover &&
+    return node->no_failover <= leaving->no_failover && !node->has_unsaved_conf &&
            (saving == MODEL_SAVES_AOF ||
                recovery_notices_empty_primary(node) >= recovery_notices_empty_primary(leaving)) &&
            MAX(saving, model_node_saving(node)) >= model_node_saving(leaving);

@@ -136,7 +136,7 @@ bool takeover_may_stand(const struct model_node *replica)
 {
     bool was_connected =
         replica->figures_at == 0 || replica->figures.link_up || replica->figures.link_down_for >= 0;
-    return !model_node_is_lost(replica) && !replica->no_failover && !replica->has_unsaved_conf &&
+    return !model_node_is_lost(replica) && !replica->no_failover &&
            (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
 }
 

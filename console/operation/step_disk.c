@@ -70,6 +70,10 @@ static bool step_disk_is_assigned(const struct operation *operation, int index)
                                  step->kind == PLAN_ADD_SLOTS || step->kind == PLAN_MEET;
         if (assigns && step_node_index(operation, step->node) == index)
             return true;
+        if (step->kind == PLAN_MOVE && plan->nodes[step->peer].slots_after == 0 &&
+            step_node_index(operation, step->peer) ==
+                plan_primary_of(operation->options.model, index))
+            return true; /* its shard would follow the target */
     }
     return false;
 }
@@ -154,7 +158,8 @@ static void step_disk_refuse(struct operation *operation, int index)
     const struct model_node *node = model->nodes[index];
     char name[ADDRESS_TEXT_MAX], other_way[ADDRESS_TEXT_MAX + 80] = "";
     address_format(name, &node->address);
-    if (node->replica && step_disk_is_redundant(model, index, MODEL_NOBODY))
+    if (node->replica && !step_disk_is_assigned(operation, index) &&
+        step_disk_is_redundant(model, index, MODEL_NOBODY))
         text_print(other_way, sizeof other_way,
             ". Or stop it with SHUTDOWN NOSAVE, because its primary has all its keys");
     else if (!node->replica && step_disk_has_votes(operation) &&
@@ -189,7 +194,7 @@ static void step_disk_decide(struct operation *operation)
         bool stays = step_disk_keeps_running(model->nodes[i]);
         step_log(operation, "warning: %s can't write its nodes.conf, and %s%s",
             finding_node_name(model, i).text,
-            stays ? "must not be restarted while it is a primary" : "may exit",
+            stays ? "should not be restarted until it can" : "may exit",
             !stays && model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
     }
     step_disk_free(operation);

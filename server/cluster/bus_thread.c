@@ -63,12 +63,13 @@ static struct {
     int64_t pause_until;   /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;        /* clients are not served: see bus_thread_watch_workers */
     bool has_saved;        /* nodes.conf was written at least once */
+    bool has_unsaved_promotion;
     bool running, stopping;
     bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
-    _Atomic int64_t unsaved_since;   /* when saves began to fail, or 0; read by any thread */
+    atomic_bool is_unsaved;          /* read by any thread */
 } bus_thread;
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
@@ -218,7 +219,8 @@ static bool bus_thread_write_conf(bool sync, struct error *error)
     buffer_free(&text);
     if (ok && is_retry) {
         log_write(LOG_WARNING, "The cluster configuration file is up to date again");
-        atomic_store(&bus_thread.unsaved_since, 0);
+        atomic_store(&bus_thread.is_unsaved, false);
+        bus_thread.has_unsaved_promotion = false;
     }
     bus_thread.has_saved |= ok;
     return ok;
@@ -233,7 +235,7 @@ bool bus_thread_save_conf(struct error *error)
 
 bool bus_thread_is_unsaved(void)
 {
-    return atomic_load(&bus_thread.unsaved_since) != 0;
+    return atomic_load(&bus_thread.is_unsaved);
 }
 
 /* A node can't know that another copy of its keys will survive, so by default it exits only if this
@@ -249,7 +251,7 @@ static void bus_thread_handle_unsaved(const struct error *error)
                                "then start the node again");
         _Exit(EXIT_FAILURE);
     }
-    atomic_store(&bus_thread.unsaved_since, bus_thread_now());
+    atomic_store(&bus_thread.is_unsaved, true);
     log_write(LOG_WARNING, "This node keeps running, and retries once per second. If it restarts "
                            "before that succeeds, it will have an outdated cluster configuration");
 }
@@ -333,6 +335,7 @@ static void bus_thread_follow(const struct cluster_effect *effect)
 
 static void bus_thread_lead_and_publish(const struct cluster_effect *effect)
 {
+    bus_thread.has_unsaved_promotion = bus_thread_is_unsaved();
     bus_thread_lead();
     bus_thread_publish_view_if_changed();
 }
@@ -651,8 +654,8 @@ static struct cluster_replication bus_thread_replication(void *context)
     if (bus_thread_is_changing_shard())
         return (struct cluster_replication){ .age = -1 };
     struct cluster_replication replication = bus_thread.hooks->replication();
-    if (bus_thread_is_unsaved())
-        replication.unsaved_ms = bus_thread_now() - atomic_load(&bus_thread.unsaved_since) + 1;
+    replication.has_unsaved_conf = bus_thread_is_unsaved();
+    replication.has_unsaved_promotion = bus_thread.has_unsaved_promotion;
     return replication;
 }
 

@@ -67,8 +67,9 @@ struct cluster_replication {
     /* For how long a primary has refused writes because its disk reports errors, or a replica would
      * have done so; 0: there are none. */
     int64_t disk_failed_ms;
-    int64_t unsaved_ms; /* for how long saves of nodes.conf have been failing; 0: they succeed */
-    int64_t disk_stalled_ms; /* for how long a write to the append-only file has not returned */
+    bool has_unsaved_conf;      /* the last save of nodes.conf has failed */
+    bool has_unsaved_promotion; /* this node has been promoted since the last successful one */
+    int64_t disk_stalled_ms;    /* for how long a write to the append-only file has not returned */
     bool behind; /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its

@@ -172,12 +172,19 @@ static bool election_is_wanted(
 }
 
 /* A winner that restarts with its old nodes.conf would follow its own replica. That risk is taken
- * only if an empty primary would serve the slots otherwise, or on request. */
+ * only if a node with less data could serve the slots otherwise, or on request. */
 static bool election_awaits_disk(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    return replication->unsaved_ms > 0 && !replication->primary_lost_data &&
-           !election_is_manual(cluster);
+    if (!replication->has_unsaved_conf || replication->primary_lost_data ||
+        election_is_manual(cluster))
+        return false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (election_is_sibling(cluster, node) && node->offset < replication->offset)
+            return false;
+    }
+    return true;
 }
 
 static bool election_is_data_fresh(

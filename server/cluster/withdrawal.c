@@ -2,11 +2,11 @@
  * replica take over. There are two cases.
  *
  * The disk reports errors: the append-only file can't be written, or a save has failed
- * (stop-writes-on-bgsave-error). The same goes for nodes.conf, because only a replica can safely
- * restart with an old one. The node still serves reads and votes, so it invites its replicas in
- * turn to a manual failover, which loses no write and doesn't interrupt other shards. A replica
- * declines if its own disk is no better. Redis and Valkey ignore the invitation. If the disk is not
- * just full, and nodes.conf can't be saved either, the election can make this node exit
+ * (stop-writes-on-bgsave-error). The same goes for a promotion that isn't saved in nodes.conf,
+ * because a restart would undo it. The node still serves reads and votes, so it invites its
+ * replicas in turn to a manual failover, which loses no write and doesn't interrupt other shards. A
+ * replica declines if its own disk is no better. Redis and Valkey ignore the invitation. If the
+ * disk is not just full, and nodes.conf can't be saved either, the election can make this node exit
  * (cluster-config-save-behavior). It then invites a replica only if the other primaries can elect
  * it.
  *
@@ -67,7 +67,7 @@ static void withdrawal_invite(struct cluster *cluster)
         return;
     withdrawal->has_invited = true;
     cluster_log(cluster, LOG_WARNING,
-        "This node has been unable to write to its disk for longer than cluster-node-timeout. "
+        "This node can't write to its disk. "
         "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
         "does so, and only if it is connected and its own disk works");
 }
@@ -80,7 +80,7 @@ void withdrawal_tick(struct cluster *cluster)
     if (cluster->config.failover_on_disk_failure && node_votes(cluster->myself))
         disk = cluster->host.replication(cluster->host.context);
     bool unfit = disk.disk_stalled_ms > timeout;
-    if (disk.disk_failed_ms > timeout || disk.unsaved_ms > timeout)
+    if (disk.disk_failed_ms > timeout || disk.has_unsaved_promotion)
         withdrawal_invite(cluster);
     else
         withdrawal->has_invited = false;

@@ -741,7 +741,10 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
     cr_expect(slotctl("%s --yes reshard --to %d --range 16383", options, node_port(voter)) == 1 &&
                   slotctl_printed("can't write its nodes.conf"),
         "%s", slotctl_output);
-    node_expect(cluster->nodes[4], "OK", "CONFIG SET cluster-replica-no-failover yes");
+    cr_expect(slotctl("%s --yes reshard --to %d --range 0-5460", options,
+                  node_port(cluster->nodes[2])) == 1 &&
+                  slotctl_printed("would forget"),
+        "%s", slotctl_output);
     node_expect(cluster->nodes[2], "OK", "CONFIG SET cluster-announce-hostname changed");
     wait_until(20000, strstr(node_text(voter, "CLUSTER INFO"), "save_status:err") != NULL);
     node_expect(primary, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s",

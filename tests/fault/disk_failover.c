@@ -142,3 +142,23 @@ Test(disk_failover, replica_takes_over_when_saves_fail, VARIANT_TEST)
     cluster_wait_ok(cluster, 20000);
     node_kill(broken); /* it would refuse SIGTERM, because it can't save */
 }
+
+Test(disk_failover, a_replica_that_cannot_save_nodes_conf_beats_an_outdated_one, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(
+        3, 2, "cluster-node-timeout %d\ncluster-replica-validity-factor 0\n", TIMEOUT_MS);
+    struct node *primary = cluster->nodes[0], *best = cluster->nodes[3],
+                *outdated = cluster->nodes[4];
+    wait_until(20000, node_in_sync(outdated, primary));
+    node_expect(outdated, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(outdated, "1", "CLIENT KILL TYPE master");
+    wait_until(20000, node_info_is(outdated, "master_link_status", "down"));
+    node_expect(primary, "OK", "SET {06S} 1");
+    wait_until(20000, node_in_sync(best, primary));
+    folder_make(node_path(best, "nodes.conf.tmp"));
+    cr_assert_eq(unlink(node_path(best, "nodes.conf")), 0);
+    node_kill(primary);
+    wait_until(30000, node_has_role(best, "master"));
+    node_expect(outdated, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(30000, strcmp(node_text(outdated, "GET {06S}"), "1") == 0); /* after the handover */
+}
