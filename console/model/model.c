@@ -424,7 +424,7 @@ int model_saving_replica(const struct model *model, const struct model_node *pri
     if (best == MODEL_NOBODY)
         return MODEL_NOBODY;
     const struct model_node *node = model->nodes[best];
-    bool is_complete = model_missing_keys(model, node) == 0 &&
+    bool is_complete = model_missing_keys(model, node) == 0 && !model_is_too_small(model, node) &&
                        !model_node_has_skipped_writes(node) &&
                        replica_json_of(model, node) != REPLICA_JSON_LACKS;
     return is_complete && node->figures.link_up && !model_node_has_disk_error(node) &&

@@ -86,6 +86,7 @@ struct cluster_replication {
     bool primary_lost_data;
     bool is_stopping;         /* a shutdown is under way */
     bool has_unique_data;     /* a replica: it may have data that its primary can't store */
+    bool lacks_memory;        /* a replica: its maxmemory may be too small for its primary's data */
     unsigned online_replicas; /* a primary: the connected replicas that have loaded its data */
 };
 

@@ -69,7 +69,8 @@ static void withdrawal_invite(struct cluster *cluster)
     cluster_log(cluster, LOG_WARNING,
         "This node can't write to its disk. "
         "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
-        "does so, and only if it is connected and its own disk works");
+        "does so, and only if it is connected, its own disk works, and the data fits its "
+        "maxmemory");
 }
 
 void withdrawal_tick(struct cluster *cluster)

@@ -102,6 +102,14 @@ static size_t evict_excess(void)
     return used - other > limit && used > other ? used - other - limit : 0;
 }
 
+bool evict_replica_lacks_memory(void)
+{
+    size_t limit = (size_t)config_number(CONFIG_MAXMEMORY);
+    bool evicts =
+        !config_is(CONFIG_REPLICA_IGNORE_MAXMEMORY) && config_number(CONFIG_MAXMEMORY_POLICY) != 0;
+    return limit > 0 && (evicts || evict_excess() > limit / 20);
+}
+
 /* ---- Which keys ---- */
 
 /* Whether the policy allows evicting the entry, and its score. */

@@ -32,6 +32,11 @@ static inline void evict_before_command(struct executor *executor)
 /* Whether memory was over the limit at the last check. Any thread. */
 bool evict_is_under_way(void);
 
+/* Whether this replica may be unable to hold its primary's data: it evicts keys by itself, or
+ * exceeds maxmemory by more than 5%. The replica of a full cache is normally a little over its
+ * limit. Any thread. */
+bool evict_replica_lacks_memory(void);
+
 /* Bytes of buffers for replicas and the AOF. They don't count toward maxmemory, because each
  * eviction makes them larger. Nor does the working memory of scripts: see memory_usage_exempt. */
 size_t evict_not_counted(void);

@@ -7,6 +7,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/dispatch/dispatch.h"
+#include "server/dispatch/evict.h"
 #include "server/journal/aof.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
@@ -119,6 +120,7 @@ struct cluster_replication replication_for_cluster(void)
         .primary_lost_data = status.primary_lost_data && !role_follow_is_pending(),
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
+        .lacks_memory = link_up && evict_replica_lacks_memory(),
         .online_replicas = (unsigned)replicas_count(0).online };
 }
 

@@ -162,3 +162,21 @@ Test(disk_failover, a_replica_that_cannot_save_nodes_conf_beats_an_outdated_one,
     node_expect(outdated, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
     wait_until(30000, strcmp(node_text(outdated, "GET {06S}"), "1") == 0); /* after the handover */
 }
+
+Test(disk_failover, primary_stays_if_the_replica_would_evict_the_keys, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(1, 1, "cluster-node-timeout %d\nsave 3600 1\n", TIMEOUT_MS);
+    struct node *broken = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(broken, "OK", "SET k v");
+    wait_until(20000, node_in_sync(replica, broken));
+    node_expect(replica, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 1000");
+    break_saves(broken);
+    wait_until(30000, node_log_has(broken, "asking its replicas"));
+    assert_for(1000, node_has_role(broken, "master"));
+    node_expect(replica, "OK", "CONFIG SET maxmemory 10gb replica-ignore-maxmemory no");
+    assert_for(1500, node_has_role(broken, "master"));
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    wait_until(30000, strcmp(node_text(replica, "GET k"), "v") == 0);
+    node_kill(broken);
+}
