@@ -177,26 +177,36 @@ static void step_disk_refuse(struct operation *operation, int index)
         other_way);
 }
 
+static void step_disk_warn(struct operation *operation, int index, bool takes_over)
+{
+    const struct model_node *node = operation->options.model->nodes[index];
+    struct finding_text name = finding_node_name(operation->options.model, index);
+    if (step_disk_keeps_running(node))
+        step_log(operation,
+            "warning: %s can't write its nodes.conf, and should not be restarted until it can%s",
+            name.text,
+            takes_over && model_node_is_slotd(node)
+                ? ". It may hand over again as soon as one of its replicas is in sync"
+                : "");
+    else
+        step_log(operation, "warning: %s can't write its nodes.conf, and may exit%s", name.text,
+            node->slot_count > 0 ? plan_failover_restart_risk : "");
+}
+
 static void step_disk_decide(struct operation *operation)
 {
     const struct model *model = operation->options.model;
     const struct plan_step *first = operation->plan.steps;
     bool fails_over = operation->disk.count > 0 && first->kind == PLAN_FAILOVER_STEP;
-    int obstacle = step_disk_find_obstacle(
-        operation, fails_over ? step_node_index(operation, first->node) : MODEL_NOBODY);
+    int successor = fails_over ? step_node_index(operation, first->node) : MODEL_NOBODY;
+    int obstacle = step_disk_find_obstacle(operation, successor);
     if (obstacle != MODEL_NOBODY) {
         step_disk_refuse(operation, obstacle);
         return;
     }
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (!step_disk_has_failed(operation, model->nodes[i]))
-            continue;
-        bool stays = step_disk_keeps_running(model->nodes[i]);
-        step_log(operation, "warning: %s can't write its nodes.conf, and %s%s",
-            finding_node_name(model, i).text,
-            stays ? "should not be restarted until it can" : "may exit",
-            !stays && model->nodes[i]->slot_count > 0 ? plan_failover_restart_risk : "");
-    }
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (step_disk_has_failed(operation, model->nodes[i]))
+            step_disk_warn(operation, i, i == successor);
     step_disk_free(operation);
     step_begin(operation);
 }
