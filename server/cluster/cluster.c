@@ -154,7 +154,8 @@ void cluster_tick(struct cluster *cluster, int64_t now)
     replica_migration_tick(cluster);
     node_role_tick(cluster);
     ownership_tick(cluster);
-    cluster->check_health |= !cluster->health.ok || !lease_is_held(cluster);
+    cluster->check_health |=
+        !cluster->health.ok || cluster->health.delays_syncs || !lease_is_held(cluster);
     cluster_end_input(cluster);
 }
 

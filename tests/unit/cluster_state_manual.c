@@ -313,3 +313,18 @@ Test(cluster_state_manual, takeover_wins_against_a_dead_primary_with_the_same_ep
     cr_assert(sim_owns_slots(sim, 3));
     sim_free(sim);
 }
+
+/* Nothing changes after the takeover, so only time can end the delay. */
+Test(cluster_state_manual, a_primary_that_fails_back_just_after_its_start_sends_snapshots)
+{
+    struct sim *sim = sim_create_formed(9, 3, 12);
+    sim_kill(sim, 0);
+    sim_run(sim, 3 * SIM_TIMEOUT);
+    sim_start(sim, 0);
+    sim_run(sim, 200);
+    fail_over(sim, 0, CLUSTER_FAILOVER_TAKEOVER);
+    sim_run(sim, 1000);
+    cr_assert(sim_owns_slots(sim, 0));
+    cr_expect_not(sim_cluster(sim, 0)->health.delays_syncs);
+    sim_free(sim);
+}
