@@ -247,8 +247,8 @@ void node_role_become_primary(struct cluster *cluster)
     cluster_changed_synced(cluster);
 }
 
-void node_role_mark_primary(
-    struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed)
+void node_role_mark_primary(struct cluster *cluster, struct cluster_node *node, uint64_t epoch,
+    const struct slot_set *claimed)
 {
     struct cluster_node *former = node->primary;
     if (node_is_primary(node))
@@ -262,6 +262,8 @@ void node_role_mark_primary(
     if (former == NULL)
         return;
     bool takes_slots = slot_set_overlaps(claimed, &former->slots);
+    if (takes_slots && epoch < former->config_epoch)
+        return; /* it may have restarted with a nodes.conf from before its demotion */
     ownership_pass_taken(former, node);
     if (takes_slots || node_is_failed(former))
         slot_moves_follow(cluster, former, node);
@@ -293,7 +295,7 @@ static void node_role_mark_replica(struct cluster *cluster, struct cluster_node 
     ownership_unclaim_all_of(cluster, node);
     if (primary != NULL && primary != cluster->myself) {
         if (message->config_epoch > primary->config_epoch) {
-            node_role_mark_primary(cluster, primary, message->slots);
+            node_role_mark_primary(cluster, primary, message->config_epoch, message->slots);
             node_set_config_epoch(primary, message->config_epoch, cluster->now);
             ownership_apply_claims(cluster, primary, message->config_epoch, message->slots);
         }
@@ -322,7 +324,7 @@ void node_role_received(
 {
     if (!node_id_is_set(&message->primary)) {
         bool takes_over = node_role_takes_over_import(cluster, node, message);
-        node_role_mark_primary(cluster, node, message->slots);
+        node_role_mark_primary(cluster, node, message->config_epoch, message->slots);
         node_role_check_succession(cluster, node, message->slots);
         if (takes_over)
             node_role_follow_claimer(cluster, node);

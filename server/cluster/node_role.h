@@ -44,9 +44,10 @@ void node_role_check(struct cluster *cluster);
 /* The header of the node's message says what it is. */
 void node_role_received(
     struct cluster *cluster, struct cluster_node *node, const struct message *message);
-/* The node is a primary now, and claims these slots; nothing if it was one. */
-void node_role_mark_primary(
-    struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed);
+/* The node is a primary now, and claims these slots with this config epoch; nothing if it was
+ * one. */
+void node_role_mark_primary(struct cluster *cluster, struct cluster_node *node, uint64_t epoch,
+    const struct slot_set *claimed);
 /* Reads the shard ID in the node's PING or PONG, if there is one. Its claims may have come first.
  * So it may turn out only now that the node is the successor of this shard's primary, or that this
  * node's primary leads another shard, whose data this node lacks. */

@@ -315,7 +315,7 @@ static void receive_update(struct cluster *cluster, struct incoming *in)
     if (node->config_epoch > message->node_epoch ||
         (node->config_epoch == message->node_epoch && node->primary != cluster->myself))
         return;
-    node_role_mark_primary(cluster, node, message->node_slots);
+    node_role_mark_primary(cluster, node, message->node_epoch, message->node_slots);
     node_set_config_epoch(node, message->node_epoch, cluster->now);
     cluster_changed_saved(cluster);
     ownership_apply_claims(cluster, node, message->node_epoch, message->node_slots);
