@@ -108,6 +108,8 @@ static bool cluster_setslot_importing(const struct setslot *set)
     struct cluster_node *node = cluster_find_setslot_node(set, "I don't know about node");
     if (node == NULL)
         return false;
+    if (cluster->host.replication(cluster->host.context).has_unsaved_conf)
+        return error_set(set->error, "ERR This node can't save its cluster configuration file");
     ownership_set_importing(cluster, set->slot, node);
     return true;
 }

@@ -481,12 +481,10 @@ void cluster_admin_setslot(struct call *call)
 
 /* ---- Roles and epochs ---- */
 
-/* A plain failover can wait until this node is able to save its new role. */
 static void cluster_admin_run_failover(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->ok = (job->choice != CLUSTER_FAILOVER_PLAIN || bus_thread_save_conf(&job->error)) &&
-              cluster_failover(cluster, (enum cluster_failover)job->choice, now, &job->error);
+    job->ok = cluster_failover(cluster, (enum cluster_failover)job->choice, now, &job->error);
 }
 
 void cluster_admin_failover(struct call *call)

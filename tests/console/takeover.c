@@ -747,6 +747,8 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
         "%s", slotctl_output);
     node_expect(cluster->nodes[2], "OK", "CONFIG SET cluster-announce-hostname changed");
     wait_until(20000, strstr(node_text(voter, "CLUSTER INFO"), "save_status:err") != NULL);
+    node_expect(voter, "-ERR This node can't save *", "CLUSTER SETSLOT 0 IMPORTING %s",
+        node_text(primary, "CLUSTER MYID"));
     node_expect(primary, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s",
         node_text(voter, "CLUSTER MYID"));
     wait_until(20000, strstr(node_text(voter, "CLUSTER GETSLOTMIGRATIONS"), "can't save") != NULL);
@@ -762,7 +764,7 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
     node_restart(primary); /* it is empty, so the replica takes over, and later hands back */
     wait_until(
         60000, node_log_has(replica, "Failover election won") && node_has_role(replica, "slave"));
-    cr_expect(strstr(node_text(replica, "CLUSTER FAILOVER"), "error saving"));
+    cr_expect(strstr(node_text(replica, "CLUSTER FAILOVER"), "can't save"));
     cluster_wait_ok(cluster, 60000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 100), 0);
 }

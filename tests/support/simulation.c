@@ -84,6 +84,7 @@ struct sim_node {
     int64_t writes_paused_until;
     enum sim_disk disk;
     int64_t disk_since;
+    bool is_unsaved, has_unsaved_promotion; /* because its disk is read-only */
     bool behind;
     struct slot_set keys;
 };
@@ -268,6 +269,10 @@ static void sim_sync_config(struct sim_node *node)
 
 static void sim_save_config(struct sim_node *node, bool sync)
 {
+    node->is_unsaved = node->disk == SIM_DISK_READ_ONLY;
+    if (node->is_unsaved)
+        return;
+    node->has_unsaved_promotion = false;
     node->saved.len = 0;
     saved_state_write(node->cluster, &node->saved);
     if (sync)
@@ -314,6 +319,7 @@ static void sim_apply_effect(
             node->has_data = false;
         break;
     case CLUSTER_EFFECT_LEAD:
+        node->has_unsaved_promotion = node->is_unsaved;
         node->has_data = true;
         node->follows = false;
         break;
@@ -512,6 +518,8 @@ static struct cluster_replication sim_replication_state(void *context)
         .age = node->heard != 0 ? node->sim->now - node->heard : -1,
         .disk_failed_ms = refuses ? node->sim->now - node->disk_since : 0,
         .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
+        .has_unsaved_conf = node->is_unsaved,
+        .has_unsaved_promotion = node->has_unsaved_promotion,
         .behind = node->behind,
     };
 }
@@ -947,6 +955,8 @@ void sim_set_disk(struct sim *sim, unsigned node, enum sim_disk disk)
 {
     sim->nodes[node].disk = disk;
     sim->nodes[node].disk_since = sim->now;
+    if (sim->nodes[node].is_unsaved && sim_is_up(sim, node))
+        sim_save_config(&sim->nodes[node], true);
 }
 
 void sim_hold_back(struct sim *sim, unsigned node, bool behind)

@@ -158,7 +158,7 @@ static bool set_slot(struct sim *sim, unsigned node, unsigned slot, enum cluster
 }
 
 /* What slotctl checks before it moves a slot: both nodes see the cluster as ok, and agree on the
- * slots and the epoch of the source, which owns this one. */
+ * slots and the epoch of the source, which owns this one. The target can save nodes.conf. */
 static bool both_agree(struct sim *sim, unsigned source, unsigned target, unsigned slot)
 {
     if (!sim_runs(sim, source) || !sim_runs(sim, target) ||
@@ -166,7 +166,8 @@ static bool both_agree(struct sim *sim, unsigned source, unsigned target, unsign
         return false;
     const struct cluster_node *owner = sim_cluster(sim, source)->myself;
     const struct cluster_node *known = nodes_find(&sim_cluster(sim, target)->nodes, &owner->id);
-    return slot_set_has(&owner->slots, slot) && known != NULL &&
+    const struct cluster_host *host = &sim_cluster(sim, target)->host;
+    return host->can_save(host->context) && slot_set_has(&owner->slots, slot) && known != NULL &&
            known->config_epoch == owner->config_epoch &&
            memcmp(&known->slots, &owner->slots, sizeof(known->slots)) == 0;
 }

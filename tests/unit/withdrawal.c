@@ -136,3 +136,19 @@ Test(withdrawal, no_election_depends_on_a_read_only_disk)
         sim_free(sim);
     }
 }
+
+Test(withdrawal, a_node_that_forgets_its_demotion_gets_no_slots_from_a_failed_successor)
+{
+    struct sim *sim = sim_create_formed(6, 3, 9);
+    sim_set_disk(sim, 0, SIM_DISK_READ_ONLY);
+    expect_replaced(sim);
+    sim_kill(sim, 3);
+    sim_run(sim, 2 * SIM_TIMEOUT);
+    sim_kill(sim, 0);
+    sim_lose_data(sim, 0);
+    sim_set_disk(sim, 0, SIM_DISK_WORKS);
+    sim_start(sim, 0);
+    sim_run(sim, 3 * SIM_TIMEOUT);
+    cr_expect_not(sim_owns_slots(sim, 0));
+    sim_free(sim);
+}
