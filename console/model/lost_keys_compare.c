@@ -328,13 +328,14 @@ static bool lost_keys_has_missed_history(
 }
 
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
- * to explain that. */
+ * to explain that, or was seen without them. */
 static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
+               (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
                (lost_keys_shared_offset(seen, node) >= 0 &&
                    recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing));
 }

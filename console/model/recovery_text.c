@@ -356,7 +356,7 @@ static bool recovery_is_covered(const struct model *model, int index, int primar
     const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
     return primary == index ||
            (node->replica && !node->last_seen.had_surplus && !model_node_is_lost(other) &&
-               recovery_has_followed(node, other));
+               !model_node_has_skipped_writes(other) && recovery_has_followed(node, other));
 }
 
 /* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests
@@ -375,6 +375,10 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     struct model_last_seen known = recovery_last_known(node);
     if (node->last_seen.had_surplus || recovery_count_rolled_back(&known, other) > 0)
         return "lacks some of the writes that it had";
+    if (model_node_has_skipped_writes(other))
+        return "has rejected replicated commands";
+    if (other->has_lost_keys || other->has_pending_loss)
+        return "may lack some of the keys that it had";
     if (other->figures.uptime >= 0 &&
         other->figures.uptime * 1000 <= takeover_lost_for(model, node) + RECOVERY_SLACK_MS)
         return "may have been restarted with older data since it failed";

@@ -379,3 +379,22 @@ Test(loss_reports, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dismisse
     slotctl("-p %d check --dismiss", port);
     cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
 }
+
+/* Redis 7.0 skips HSETEX, but counts it in its offset. */
+Test(loss_reports, a_failover_to_a_replica_that_has_skipped_writes_is_reported, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-node-timeout 60000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, "redis-server");
+    int port = node_port(replica);
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", node_port(primary), node_address(replica),
+                     node_port(primary)),
+        0, "%s", slotctl_output);
+    cluster_fill(cluster, "{06S}k", 400);
+    for (int i = 0; i < 100; i++)
+        node_expect(primary, "1", "HSETEX {06S}h%d EX 100000 FIELDS 1 f v", i);
+    expect_found(port, "replica-incomplete", "warning", "missing 100");
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(port, "keys-lost", "warning", "has lost 100 of 500 keys");
+    cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+}
