@@ -40,6 +40,7 @@ struct cluster_config {
     bool allow_reads_when_down; /* only copied into the views */
     bool allow_replica_migration;
     bool replica_no_failover;
+    bool survives_failed_save; /* cluster-config-save-behavior best-effort */
     bool failover_on_disk_failure;
     int replica_validity_factor; /* 0: data is never too old for an election */
     int migration_barrier;       /* replicas that a primary keeps when one of them migrates */

@@ -22,6 +22,7 @@ static const struct cluster_setting {
     SETTING(CONFIG_CLUSTER_ALLOW_READS_WHEN_DOWN, allow_reads_when_down),
     SETTING(CONFIG_CLUSTER_ALLOW_REPLICA_MIGRATION, allow_replica_migration),
     SETTING(CONFIG_CLUSTER_REPLICA_NO_FAILOVER, replica_no_failover),
+    SETTING(CONFIG_CLUSTER_CONFIG_SAVE_BEHAVIOR, survives_failed_save),
     SETTING(CONFIG_CLUSTER_FAILOVER_ON_DISK_FAILURE, failover_on_disk_failure),
     SETTING(CONFIG_CLUSTER_REPLICA_VALIDITY_FACTOR, replica_validity_factor),
     SETTING(CONFIG_CLUSTER_MIGRATION_BARRIER, migration_barrier),

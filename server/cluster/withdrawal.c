@@ -61,7 +61,8 @@ static void withdrawal_invite(struct cluster *cluster)
     if (cluster->now < withdrawal->invite_at)
         return;
     withdrawal->invite_at = cluster->now + MANUAL_FAILOVER_INVITE_MS;
-    if (!withdrawal_can_be_replaced(cluster) && !cluster->host.can_save(cluster->host.context))
+    if (!cluster->config.survives_failed_save && !withdrawal_can_be_replaced(cluster) &&
+        !cluster->host.can_save(cluster->host.context))
         return;
     if (!manual_failover_invite(cluster, true) || withdrawal->has_invited)
         return;

@@ -695,6 +695,7 @@ static void sim_launch(struct sim *sim, unsigned index)
         .require_full_coverage = true,
         .allow_replica_migration = true,
         .failover_on_disk_failure = true,
+        .survives_failed_save = true,
         .replica_validity_factor = 10,
         .migration_barrier = sim->options.migration_barrier,
         .replica_ping_period = 10000,

@@ -129,12 +129,22 @@ Test(withdrawal, no_election_depends_on_a_read_only_disk)
 {
     for (unsigned primaries = 2; primaries <= 3; primaries++) {
         struct sim *sim = sim_create_formed(2 * primaries, primaries, 8);
+        sim_cluster(sim, 0)->config.survives_failed_save = false;
         sim_set_disk(sim, 0, SIM_DISK_READ_ONLY);
         sim_set_disk(sim, 3, SIM_DISK_READ_ONLY); /* with three primaries, its replica */
         expect_no_outage(sim, 1);
         cr_expect(sim_owns_slots(sim, 0));
         sim_free(sim);
     }
+}
+
+Test(withdrawal, a_primary_that_survives_a_failed_save_votes_for_its_successor)
+{
+    unsigned replica = 2;
+    struct sim *sim = sim_create_formed(4, 2, 8);
+    sim_set_disk(sim, 0, SIM_DISK_READ_ONLY);
+    cr_expect(sim_run_until(sim, replica_has_taken_over, &replica, 5 * SIM_TIMEOUT));
+    sim_free(sim);
 }
 
 Test(withdrawal, a_node_that_forgets_its_demotion_gets_no_slots_from_a_failed_successor)
