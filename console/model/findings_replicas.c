@@ -347,6 +347,15 @@ static void findings_find_behind(
     }
 }
 
+static bool findings_would_evict_again(
+    const struct model_node *replica, const struct model_node *primary)
+{
+    const struct model_figures *own = &replica->figures;
+    return strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0 &&
+           strcmp(replica->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0 &&
+           own->memory_max > 0 && own->memory_max < finding_counted_memory(primary);
+}
+
 static void findings_find_incomplete(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -375,7 +384,11 @@ static void findings_find_incomplete(
             "they are lost",
             finding_node_name(model, i).text, format_count(&missing, count),
             format_keys(&all, its->keys), finding_node_name(model, primary).text);
-        if (model_node_reads_all(node, model->nodes[primary]))
+        if (findings_would_evict_again(node, model->nodes[primary]))
+            finding_advise(finding,
+                "raise its maxmemory above the used_memory of its primary, and then run "
+                "slotctl fix: it evicts keys, because it has replica-ignore-maxmemory no");
+        else if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else
             finding_advise(finding,

@@ -398,3 +398,17 @@ Test(loss_reports, a_failover_to_a_replica_that_has_skipped_writes_is_reported, 
     expect_found(port, "keys-lost", "warning", "has lost 100 of 500 keys");
     cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
 }
+
+Test(loss_reports, a_replica_that_evicts_is_not_emptied_in_vain, CASE_TEST)
+{
+    cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK",
+        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-lru maxmemory 1000");
+    expect_found(node_port(primary), "replica-incomplete", "warning", "is missing");
+    cr_expect(slotctl("-p %d --yes fix replica-incomplete", node_port(primary)) == 1 &&
+                  slotctl_printed("raise its maxmemory above"),
+        "%s", slotctl_output);
+}
