@@ -57,8 +57,8 @@ static bool step_disk_keeps_running(const struct model_node *node)
                : model_node_is_slotd(node);
 }
 
-/* Whether the plan gives the node slots or a role that it would forget in a restart. A failover
- * counts only if it can wait. */
+/* Whether the plan changes slots or a role of the node, which it would forget in a restart. A
+ * failover counts only if it can wait. */
 static bool step_disk_is_assigned(const struct operation *operation, int index)
 {
     const struct plan *plan = &operation->plan;
@@ -70,10 +70,12 @@ static bool step_disk_is_assigned(const struct operation *operation, int index)
                                  step->kind == PLAN_ADD_SLOTS || step->kind == PLAN_MEET;
         if (assigns && step_node_index(operation, step->node) == index)
             return true;
-        if (step->kind == PLAN_MOVE && plan->nodes[step->peer].slots_after == 0 &&
-            step_node_index(operation, step->peer) ==
-                plan_primary_of(operation->options.model, index))
-            return true; /* its shard would follow the target */
+        if (step->kind != PLAN_MOVE)
+            continue;
+        bool empties = plan->nodes[step->peer].slots_after == 0; /* replicas follow the target */
+        if (step_node_index(operation, step->peer) ==
+            (empties ? plan_primary_of(operation->options.model, index) : index))
+            return true;
     }
     return false;
 }

@@ -108,8 +108,6 @@ static bool cluster_setslot_importing(const struct setslot *set)
     struct cluster_node *node = cluster_find_setslot_node(set, "I don't know about node");
     if (node == NULL)
         return false;
-    if (cluster->host.replication(cluster->host.context).has_unsaved_conf)
-        return error_set(set->error, "ERR This node can't save its cluster configuration file");
     ownership_set_importing(cluster, set->slot, node);
     return true;
 }
@@ -204,6 +202,9 @@ bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setsl
         return error_set(error, "%s", "");
     if (cluster->manual_failover.replica != NULL) /* that replica could miss the change */
         return error_set(error, "%s", "");
+    if ((action == CLUSTER_SETSLOT_MIGRATING || action == CLUSTER_SETSLOT_IMPORTING) &&
+        cluster->host.replication(cluster->host.context).has_unsaved_conf)
+        return error_set(error, "ERR This node can't save its cluster configuration file");
     if (!cluster_setslot_actions[action](&set))
         return false;
     cluster_changed_saved(cluster);

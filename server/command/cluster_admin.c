@@ -30,6 +30,7 @@ struct cluster_admin {
     bool ok;
     bool again;      /* it has to wait for something: run it again */
     bool has_reset;  /* CLUSTER RESET: the reply waits until the keys are gone */
+    bool opens_slot; /* no key may move unless that change is saved */
     bool has_paused; /* see cluster_admin_pause_writes */
     struct error error;
     struct reply reply; /* used if ok is set; empty: +OK */
@@ -95,6 +96,9 @@ static void cluster_admin_finish(void *arg)
     if (job->has_paused)
         pause_end(PAUSE_CLUSTER);
     job->has_paused = false;
+    if (job->ok && job->opens_slot && bus_thread_is_unsaved())
+        job->ok = error_set(&job->error,
+            "ERR The slot is open, but this node can't save its cluster configuration file");
     if (job->again)
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
     else if (job->has_reset && bus_thread_is_emptying())
@@ -404,6 +408,8 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
+    job->opens_slot =
+        job->choice == CLUSTER_SETSLOT_MIGRATING || job->choice == CLUSTER_SETSLOT_IMPORTING;
     if (job->ok && job->timeout > 0) {
         job->begun = now;
         job->run = cluster_admin_run_confirm;

@@ -745,8 +745,10 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
                   node_port(cluster->nodes[2])) == 1 &&
                   slotctl_printed("would forget"),
         "%s", slotctl_output);
-    node_expect(cluster->nodes[2], "OK", "CONFIG SET cluster-announce-hostname changed");
-    wait_until(20000, strstr(node_text(voter, "CLUSTER INFO"), "save_status:err") != NULL);
+    cr_expect(strstr(
+        node_text(voter, "CLUSTER SETSLOT 6000 MIGRATING %s", node_text(primary, "CLUSTER MYID")),
+        "can't save"));
+    node_expect(voter, "OK", "CLUSTER SETSLOT 6000 STABLE");
     node_expect(voter, "-ERR This node can't save *", "CLUSTER SETSLOT 0 IMPORTING %s",
         node_text(primary, "CLUSTER MYID"));
     node_expect(primary, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s",
