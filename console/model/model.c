@@ -255,11 +255,24 @@ int model_find_other_holder(const struct model *model, int primary, int successo
     return MODEL_NOBODY;
 }
 
+/* Whether the shard has lost keys, and the replica has a larger data set from before the
+ * failover. */
+static bool model_predates_loss(const struct model *model, const struct model_node *replica)
+{
+    int primary = model_find_id(model, &replica->primary);
+    if (!replica->has_lost_keys || primary == MODEL_NOBODY)
+        return false;
+    const struct model_figures *its = &model->nodes[primary]->figures;
+    return its->keys >= 0 && replica->figures.keys > its->keys &&
+           strcmp(replica->figures.replid, its->replid2) == 0;
+}
+
 bool model_had_surplus(const struct model *model, const struct model_node *replica)
 {
     const struct model_node *primary = model_primary_to_compare(model, replica);
-    return replica->last_seen.had_surplus && replica->contact == MODEL_ANSWERED &&
-           replica->replica && replica->figures.keys != 0 && !replica->awaits_full_sync &&
+    return (replica->last_seen.had_surplus || model_predates_loss(model, replica)) &&
+           replica->contact == MODEL_ANSWERED && replica->replica && replica->figures.keys != 0 &&
+           !replica->awaits_full_sync &&
            (primary == NULL || primary->figures.keys < 0 ||
                strcmp(primary->figures.replid, replica->figures.replid) != 0);
 }

@@ -192,8 +192,8 @@ int64_t model_surplus_keys(const struct model *model, const struct model_node *r
 /* Whether it has such keys, or may have writes that its primary has skipped as a replica. */
 bool model_has_surplus(const struct model *model, const struct model_node *replica);
 /* Whether the replica is running and can't be compared with its primary now, but had a surplus at
- * the last comparison. model_has_surplus includes this, unless the primary is lost: then all keys of
- * the replica are at stake. */
+ * the last comparison, or still has keys that a failover has lost. model_has_surplus includes this,
+ * unless the primary is lost: then all keys of the replica are at stake. */
 bool model_had_surplus(const struct model *model, const struct model_node *replica);
 /* Whether the replica may have writes that its primary rejected before it took over. If the primary
  * has more keys then, it may have skipped their deletion. model_has_surplus includes this. */

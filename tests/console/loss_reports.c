@@ -412,3 +412,25 @@ Test(loss_reports, a_replica_that_evicts_is_not_emptied_in_vain, CASE_TEST)
                   slotctl_printed("raise its maxmemory above"),
         "%s", slotctl_output);
 }
+
+Test(loss_reports, a_former_primary_keeps_the_keys_that_its_successor_has_evicted, CASE_TEST)
+{
+    cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 200; i++)
+        node_expect(primary, "OK", "SET volatile%d v EX 1000000", i);
+    wait_until(20000, node_in_sync(replica, primary) &&
+                          strstr(node_text(primary, "INFO keyspace"), "avg_ttl=0") == NULL);
+    node_expect(replica, "OK",
+        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy volatile-lru maxmemory 1000");
+    expect_found(port, "replica-incomplete", "warning", "is missing 200");
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    node_expect(primary, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(primary, "slave"));
+    expect_found(port, "replica-has-more-keys", "warning", node_port_text(primary));
+    cr_expect_eq(
+        slotctl("-p %d --yes remove %d", port, node_port(primary)), 1, "%s", slotctl_output);
+}
