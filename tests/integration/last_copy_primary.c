@@ -744,6 +744,7 @@ Test(last_copy_primary, restarted_primary_waits_for_a_replica_that_missed_its_el
     node_pause(replica);
     node_expect(primary, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, cluster_sees(primary, former, "slave"));
+    node_expect(former, "OK", "CONFIG SET cluster-replica-no-failover yes");
     node_kill(primary);
     int64_t begun = now_ms();
     node_restart(primary);
