@@ -123,11 +123,16 @@ static void move_recount_end_with_loss(
         move_recount_postpone(recount);
 }
 
+static int move_recount_find(const struct move_recount *recount, enum move_end end)
+{
+    return model_find_id(recount->model, &recount->record.ids[end]);
+}
+
 /* The target, if it is the process that has received the keys; otherwise NULL. */
 static const struct model_node *move_recount_find_same_target(const struct move_recount *recount)
 {
     const char *run_id = recount->record.before[MOVE_TARGET].run_id;
-    int target = model_find_id(recount->model, &recount->record.ids[MOVE_TARGET]);
+    int target = move_recount_find(recount, MOVE_TARGET);
     const struct model_node *node = target != MODEL_NOBODY ? recount->model->nodes[target] : NULL;
     return node != NULL && run_id[0] != '\0' && strcmp(run_id, node->run_id) == 0 ? node : NULL;
 }
@@ -151,8 +156,8 @@ static int move_recount_find_drained(const struct move_recount *recount)
 static const struct model_node *move_recount_find_followed(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
-    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]),
-        target = model_find_id(model, &recount->record.ids[MOVE_TARGET]);
+    int source = move_recount_find(recount, MOVE_SOURCE),
+        target = move_recount_find(recount, MOVE_TARGET);
     return source != MODEL_NOBODY && target != MODEL_NOBODY &&
                    plan_primary_of(model, source) == target
                ? model->nodes[target]
@@ -172,7 +177,7 @@ static bool move_recount_is_drain_over(const struct move_recount *recount)
 static int32_t move_recount_count_unmoved(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
-    int source = model_find_id(model, &recount->record.ids[MOVE_SOURCE]);
+    int source = move_recount_find(recount, MOVE_SOURCE);
     int primary = source != MODEL_NOBODY ? plan_primary_of(model, source) : MODEL_NOBODY;
     if (move_recount_find_followed(recount) != NULL)
         primary = MODEL_NOBODY;
@@ -223,11 +228,6 @@ static void move_recount_end_complete(struct move_recount *recount)
 }
 
 /* --- what the model says --- */
-
-static int move_recount_find(const struct move_recount *recount, enum move_end end)
-{
-    return model_find_id(recount->model, &recount->record.ids[end]);
-}
 
 /* Other moves may still be working on the slots that stay with the source. */
 static void move_recount_leave_out_staying(struct move_recount *recount)

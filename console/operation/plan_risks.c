@@ -87,8 +87,7 @@ static void plan_risks_note_snapshot(
     if (plan->nodes[move->step->peer].slots_after == 0 &&
         model->nodes[move->from]->figures.keys > 0 &&
         model_node_saving(model->nodes[move->from]) == MODEL_SAVES_RDB &&
-        model_node_saving(model->nodes[move->to]) == MODEL_SAVES_RDB &&
-        strstr(plan->notes, warning) == NULL)
+        model_node_saving(model->nodes[move->to]) == MODEL_SAVES_RDB)
         plan_note(plan, "%s", warning);
 }
 
