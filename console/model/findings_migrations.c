@@ -27,7 +27,7 @@ static void findings_find_failed_migration(
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        /* A replica of an emptied primary can be resynchronized before it learns of the success. */
+        /* After a successful drain, a full sync can mark a replica's copy of the job as failed. */
         if (finding_has_figures(node) && !node->replica && node->figures.export_failure[0] != '\0')
             finding_add(findings, row, model, i, "the last atomic slot migration of %s failed: %s",
                 finding_node_name(model, i).text, node->figures.export_failure);

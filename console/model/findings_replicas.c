@@ -385,9 +385,9 @@ static void findings_find_incomplete(
             finding_node_name(model, i).text, format_count(&missing, count),
             format_keys(&all, its->keys), finding_node_name(model, primary).text);
         if (findings_would_evict_again(node, model->nodes[primary]))
-            finding_advise(finding,
-                "raise its maxmemory above the used_memory of its primary, and then run "
-                "slotctl fix: it evicts keys, because it has replica-ignore-maxmemory no");
+            finding_advise(
+                finding, "it evicts keys because replica-ignore-maxmemory is no, so raise its "
+                         "maxmemory above its primary's used_memory, and then run slotctl fix");
         else if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else

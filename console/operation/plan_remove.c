@@ -149,7 +149,7 @@ static void plan_remove_note_files(struct plan *plan, const struct model *model,
     if (guard_find_files(model, index).state == GUARD_FILES_NONE)
         plan_note(plan,
             "warning: no other node in the shard of %s is known to save its keys to disk. To keep "
-            "a copy there, enable appendonly on %s first, and wait for its rewrite",
+            "a copy on disk, first enable appendonly on %s and wait for the AOF rewrite to finish",
             finding_node_name(model, index).text,
             finding_node_name(model, plan_primary_of(model, index)).text);
 }

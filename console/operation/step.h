@@ -170,8 +170,8 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
  * they aren't waited for, except `awaited`: an index in the model, or MODEL_NOBODY. */
 bool step_has_polled(
     const struct operation *operation, int64_t since, uint64_t rounds, int awaited);
-/* Calls step_begin for the first step, unless the plan would make a node with a full disk exit:
- * then it ends the operation. */
+/* Calls step_begin for the first step, unless the plan would make a node with a full disk exit, or
+ * reconfigure a node that can't save the change: then it ends the operation. */
 void step_disk_check(struct operation *operation);
 void step_disk_free(struct operation *operation);
 /* From now on, keeps new replicas of the plan's targets from being elected until they are in sync.

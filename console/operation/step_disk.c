@@ -59,7 +59,7 @@ static bool step_disk_keeps_running(const struct model_node *node)
 
 /* Whether the plan changes slots or a role of the node, which it would forget in a restart. A
  * failover counts only if it can wait. */
-static bool step_disk_is_assigned(const struct operation *operation, int index)
+static bool step_disk_is_reconfigured(const struct operation *operation, int index)
 {
     const struct plan *plan = &operation->plan;
     for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count;
@@ -148,7 +148,7 @@ static int step_disk_find_obstacle(const struct operation *operation, int succes
     for (int i = 0; i < (int)model->node_count; i++)
         if (step_disk_has_failed(operation, model->nodes[i]) &&
             (step_disk_keeps_running(model->nodes[i])
-                    ? step_disk_is_assigned(operation, i)
+                    ? step_disk_is_reconfigured(operation, i)
                     : !step_disk_may_exit(operation, i, successor)))
             return i;
     return MODEL_NOBODY;
@@ -160,7 +160,7 @@ static void step_disk_refuse(struct operation *operation, int index)
     const struct model_node *node = model->nodes[index];
     char name[ADDRESS_TEXT_MAX], other_way[ADDRESS_TEXT_MAX + 80] = "";
     address_format(name, &node->address);
-    if (node->replica && !step_disk_is_assigned(operation, index) &&
+    if (node->replica && !step_disk_is_reconfigured(operation, index) &&
         step_disk_is_redundant(model, index, MODEL_NOBODY))
         text_print(other_way, sizeof other_way,
             ". Or stop it with SHUTDOWN NOSAVE, because its primary has all its keys");
@@ -174,7 +174,7 @@ static void step_disk_refuse(struct operation *operation, int index)
         "has a megabyte of free space%s",
         name,
         step_disk_keeps_running(node)
-            ? "it would forget this change in a restart"
+            ? "it would forget this change if it restarted"
             : "any change to the cluster can make it exit and lose the keys that it hasn't saved",
         other_way);
 }

@@ -69,7 +69,7 @@ static struct {
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
-    atomic_bool is_unsaved;          /* read by any thread */
+    atomic_bool has_unsaved_conf;    /* read by any thread */
 } bus_thread;
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
@@ -214,12 +214,12 @@ static bool bus_thread_write_conf(bool sync, struct error *error)
 {
     struct buffer text = { 0 };
     saved_state_write(bus_thread.cluster, &text);
-    bool is_retry = bus_thread_is_unsaved();
+    bool is_retry = bus_thread_has_unsaved_conf();
     bool ok = nodes_conf_save(bus_thread.conf, buffer_bytes(&text), sync || is_retry, error);
     buffer_free(&text);
     if (ok && is_retry) {
-        log_write(LOG_WARNING, "The cluster configuration file is up to date again");
-        atomic_store(&bus_thread.is_unsaved, false);
+        log_write(LOG_WARNING, "The cluster configuration file has been saved");
+        atomic_store(&bus_thread.has_unsaved_conf, false);
         bus_thread.has_unsaved_promotion = false;
     }
     bus_thread.has_saved |= ok;
@@ -233,16 +233,16 @@ bool bus_thread_save_conf(struct error *error)
            error_prefix(error, "error saving the cluster node config");
 }
 
-bool bus_thread_is_unsaved(void)
+bool bus_thread_has_unsaved_conf(void)
 {
-    return atomic_load(&bus_thread.is_unsaved);
+    return atomic_load(&bus_thread.has_unsaved_conf);
 }
 
 /* A node can't know that another copy of its keys will survive, so by default it exits only if this
  * is its first save. */
 static void bus_thread_handle_unsaved(const struct error *error)
 {
-    if (bus_thread_is_unsaved())
+    if (bus_thread_has_unsaved_conf())
         return;
     log_write(LOG_WARNING, "%s", error->text);
     if (!bus_thread.has_saved ||
@@ -251,16 +251,16 @@ static void bus_thread_handle_unsaved(const struct error *error)
                                "then start the node again");
         _Exit(EXIT_FAILURE);
     }
-    atomic_store(&bus_thread.is_unsaved, true);
-    log_write(LOG_WARNING, "This node keeps running, and retries once per second. If it restarts "
-                           "before that succeeds, it will have an outdated cluster configuration");
+    atomic_store(&bus_thread.has_unsaved_conf, true);
+    log_write(LOG_WARNING, "Retrying once per second. If this node is restarted before the file is "
+                           "saved, it will load an outdated cluster configuration");
 }
 
 /* Syncs the last save, or repeats it if it has failed. */
 static bool bus_thread_flush_conf(struct error *error)
 {
-    return bus_thread_is_unsaved() ? bus_thread_write_conf(true, error)
-                                   : nodes_conf_sync(bus_thread.conf, error);
+    return bus_thread_has_unsaved_conf() ? bus_thread_write_conf(true, error)
+                                         : nodes_conf_sync(bus_thread.conf, error);
 }
 
 static void bus_thread_save(const struct cluster_effect *effect)
@@ -335,7 +335,7 @@ static void bus_thread_follow(const struct cluster_effect *effect)
 
 static void bus_thread_lead_and_publish(const struct cluster_effect *effect)
 {
-    bus_thread.has_unsaved_promotion = bus_thread_is_unsaved();
+    bus_thread.has_unsaved_promotion = bus_thread_has_unsaved_conf();
     bus_thread_lead();
     bus_thread_publish_view_if_changed();
 }
@@ -654,7 +654,7 @@ static struct cluster_replication bus_thread_replication(void *context)
     if (bus_thread_is_changing_shard())
         return (struct cluster_replication){ .age = -1 };
     struct cluster_replication replication = bus_thread.hooks->replication();
-    replication.has_unsaved_conf = bus_thread_is_unsaved();
+    replication.has_unsaved_conf = bus_thread_has_unsaved_conf();
     replication.has_unsaved_promotion = bus_thread.has_unsaved_promotion;
     return replication;
 }

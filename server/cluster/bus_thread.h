@@ -66,7 +66,7 @@ void bus_thread_data_loaded(void);
 /* CLUSTER SAVECONFIG: saves and syncs nodes.conf. A failure is never fatal. In the bus thread. */
 bool bus_thread_save_conf(struct error *error);
 /* Whether nodes.conf may be out of date, because the last save has failed. Any thread. */
-bool bus_thread_is_unsaved(void);
+bool bus_thread_has_unsaved_conf(void);
 
 /* The socket of a link, for CLUSTER LINKS. In the bus thread. */
 struct bus_thread_link {

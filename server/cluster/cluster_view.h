@@ -89,9 +89,9 @@ void cluster_view_render_node(
 /* The reply of CLUSTER NODES. */
 void cluster_view_render_nodes(
     const struct cluster_view *view, unsigned client, struct buffer *out);
-/* The reply of CLUSTER INFO; links_closed: see bus_thread_links_closed(); is_unsaved: see
- * bus_thread_is_unsaved(). */
-void cluster_view_render_info(
-    const struct cluster_view *view, uint64_t links_closed, bool is_unsaved, struct buffer *out);
+/* The reply of CLUSTER INFO; links_closed: see bus_thread_links_closed(); has_unsaved_conf: see
+ * bus_thread_has_unsaved_conf(). */
+void cluster_view_render_info(const struct cluster_view *view, uint64_t links_closed,
+    bool has_unsaved_conf, struct buffer *out);
 
 #endif

@@ -130,8 +130,8 @@ static uint64_t cluster_view_my_epoch(const struct cluster_view *view)
                                             : node->config_epoch;
 }
 
-void cluster_view_render_info(
-    const struct cluster_view *view, uint64_t links_closed, bool is_unsaved, struct buffer *out)
+void cluster_view_render_info(const struct cluster_view *view, uint64_t links_closed,
+    bool has_unsaved_conf, struct buffer *out)
 {
     unsigned assigned = 0, failing = 0, failed = 0;
     for (size_t i = 0; i < view->node_count; i++) {
@@ -148,7 +148,7 @@ void cluster_view_render_info(
         "cluster_size:%u\r\ncluster_current_epoch:%" PRIu64 "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
         view->ok ? "ok" : "fail", assigned, assigned - failing - failed, failing, failed,
         view->node_count, view->size, view->current_epoch, cluster_view_my_epoch(view));
-    if (is_unsaved)
+    if (has_unsaved_conf)
         buffer_append_text(out, "cluster_config_save_status:err\r\n");
     cluster_view_render_message_counts(view->sent, "sent", out);
     cluster_view_render_message_counts(view->received, "received", out);

@@ -68,10 +68,9 @@ static void withdrawal_invite(struct cluster *cluster)
         return;
     withdrawal->has_invited = true;
     cluster_log(cluster, LOG_WARNING,
-        "This node can't write to its disk. "
-        "It is asking its replicas to take over (cluster-failover-on-disk-failure). Only slotd "
-        "does so, and only if it is connected, its own disk works, and the data fits its "
-        "maxmemory");
+        "This node can't write to its disk, so it is asking its replicas to take over "
+        "(cluster-failover-on-disk-failure). To accept, a replica must run slotd, be connected, "
+        "and have a working disk and enough memory");
 }
 
 void withdrawal_tick(struct cluster *cluster)

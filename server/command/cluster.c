@@ -59,7 +59,7 @@ static void cluster_command_info(struct call *call)
     if (!view)
         return;
     struct buffer text = { 0 };
-    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_is_unsaved(), &text);
+    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_has_unsaved_conf(), &text);
     current_view_release(view);
     job_watch_write_count(&text);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));

@@ -96,7 +96,7 @@ static void cluster_admin_finish(void *arg)
     if (job->has_paused)
         pause_end(PAUSE_CLUSTER);
     job->has_paused = false;
-    if (job->ok && job->opens_slot && bus_thread_is_unsaved())
+    if (job->ok && job->opens_slot && bus_thread_has_unsaved_conf())
         job->ok = error_set(&job->error,
             "ERR The slot is open, but this node can't save its cluster configuration file");
     if (job->again)

@@ -165,7 +165,7 @@ static void info_write_cluster_state(struct buffer *out)
     const struct cluster_view *view = current_view_hold();
     if (!view)
         return;
-    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_is_unsaved(), out);
+    cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_has_unsaved_conf(), out);
     current_view_release(view);
     job_watch_write_count(out);
 }

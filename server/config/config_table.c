@@ -292,9 +292,9 @@ static const struct config_choice version_checks[] = { { "strict", CONFIG_KNOWN_
     { "relaxed", CONFIG_ALL_VERSIONS }, { NULL, 0 } };
 static const struct config_choice rdb_formats[] = { { "redis", CONFIG_RDB_REDIS },
     { "valkey", CONFIG_RDB_VALKEY }, { NULL, 0 } };
-/* Choices for directives that have no effect. */
 static const struct config_choice save_behaviors[] = { { "sync", CONFIG_SAVE_SYNC },
     { "best-effort", CONFIG_SAVE_BEST_EFFORT }, { NULL, 0 } };
+/* Choices for directives that have no effect. */
 static const struct config_choice log_formats[] = { { "legacy", 0 }, { "logfmt", 1 }, { NULL, 0 } };
 static const struct config_choice log_timestamps[] = { { "legacy", 0 }, { "iso8601", 1 },
     { "milliseconds", 2 }, { NULL, 0 } };
