@@ -40,6 +40,8 @@ static void expect_no_write_after_pause(unsigned redis)
         redis, 3, 1, "cluster-node-timeout 1000\nio-threads 4\nenable-debug-command yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     const char *write = scratch_printf("SET {%s}key value\r\n", find_tag(cluster, primary));
+    cluster_fill(cluster, "k", 30); /* an empty Redis replica would get no votes */
+    wait_until(20000, node_in_sync(replica, primary));
     struct raw *clients[CLIENTS], *running = raw_open(node_port(primary));
     for (int i = 0; i < CLIENTS; i++) {
         clients[i] = raw_open(node_port(primary));
