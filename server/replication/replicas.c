@@ -7,6 +7,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/net/connection.h"
+#include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
 #include "server/replication/psync.h"
 #include "server/replication/stream_hold.h"
@@ -234,10 +235,23 @@ bool replicas_snapshot_in_progress(void)
     return any;
 }
 
+static void replicas_append_ping(void)
+{
+    journal_append(journal, JOURNAL_NO_DB, &BYTES("PING"), 1);
+}
+
+/* Redis and Valkey replicas announce the offset of their snapshot. Voters take offset 0 to mean that
+ * a replica has no data (cluster/vote.c), so a snapshot with keys needs a higher one. */
+static bool replicas_snapshot_looks_empty(void)
+{
+    return config_is(CONFIG_CLUSTER_ENABLED) && !(condition_all() & CONDITION_REPLICA) &&
+           journal_offset(journal) == 0 && data_set_count_keys() > 0;
+}
+
 bool replicas_attach(struct replica *replica, struct error *error)
 {
     pthread_mutex_lock(&mutex);
-    bool started = replicas.started;
+    bool started = replicas.started, pinged = false;
     if (started) {
         persistence_note_replication();
         if (replicas_count_attached() == 0)
@@ -250,12 +264,18 @@ bool replicas_attach(struct replica *replica, struct error *error)
             journal_history_renew(journal);
             journal_backlog_start(journal);
         }
+        if (replicas_snapshot_looks_empty()) {
+            replicas_append_ping();
+            pinged = true;
+        }
         replicas_unlink(replica); /* INFO lists them in the order in which they have attached */
         replicas_link(replica);
         replica->state = REPLICA_WAITING;
         replica->ack_ms = replica->progress_ms = clock_monotonic_ms();
     }
     pthread_mutex_unlock(&mutex);
+    if (pinged)
+        journal_wake(journal);
     return started || error_set(error, "LOADING Redis is loading the dataset in memory");
 }
 
@@ -564,7 +584,6 @@ static void replicas_check_holds(struct executor *executor, int64_t now)
 
 static void replicas_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
-    static const struct bytes ping = { "PING", 4 };
     int64_t now = clock_monotonic_ms();
     bool pinged = false;
     replicas_check_holds(executor, now);
@@ -576,7 +595,7 @@ static void replicas_tick(struct executor *executor, unsigned worker, unsigned w
         replicas_stop_unused_backlog(now);
     } else if (replicas_is_ping_due(now)) {
         replicas.ping_ms = now;
-        journal_append(journal, JOURNAL_NO_DB, &ping, 1);
+        replicas_append_ping();
         pinged = true;
     }
     pthread_mutex_unlock(&mutex);

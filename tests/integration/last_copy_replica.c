@@ -70,6 +70,26 @@ Test(last_copy_replica, new_redis_replica_cannot_take_over_before_it_is_in_sync,
     cr_expect(node_has_role(empty, "slave"));
 }
 
+/* The primary's offset is 0 until it has a replica. */
+Test(last_copy_replica, redis_replica_that_has_only_the_first_snapshot_is_elected, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-ping-replica-period 50\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, "redis-server");
+    node_expect(primary, "OK", "SET {b}old 1");
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    cluster_wait_ok(cluster, 20000);
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(primary, "OK", "SET {b}new 1");
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-hostname written");
+    for (int i = 1; i < 3; i++)
+        wait_until(20000, strstr(cluster_nodes_line(cluster->nodes[i], primary), "written"));
+    node_kill(primary);
+    wait_until(30000, node_has_role(replica, "master"));
+    node_expect(replica, "1", "DBSIZE");
+}
+
 /* Redis keeps its offset through a reset, which deletes its keys. */
 Test(last_copy_replica, redis_replica_cannot_take_over_just_after_a_reset, CASE_TEST)
 {
