@@ -654,7 +654,6 @@ static struct cluster_replication bus_thread_replication(void *context)
     if (bus_thread_is_changing_shard())
         return (struct cluster_replication){ .age = -1 };
     struct cluster_replication replication = bus_thread.hooks->replication();
-    replication.has_unsaved_conf = bus_thread_has_unsaved_conf();
     replication.has_unsaved_promotion = bus_thread.has_unsaved_promotion;
     return replication;
 }
@@ -710,13 +709,19 @@ static bool bus_thread_can_save(void *context)
     return nodes_conf_is_writable(bus_thread.conf, NULL);
 }
 
+static bool bus_thread_save_has_failed(void *context)
+{
+    return bus_thread_has_unsaved_conf();
+}
+
 static bool bus_thread_has_replica(void *context, const char *ip, int port, bool online)
 {
     return bus_thread.hooks->has_replica(ip, port, online);
 }
 
 static const struct cluster_host host = { NULL, bus_thread_random, bus_thread_replication,
-    bus_thread_count_keys, bus_thread_count_all_keys, bus_thread_can_save, bus_thread_has_replica };
+    bus_thread_count_keys, bus_thread_count_all_keys, bus_thread_can_save,
+    bus_thread_save_has_failed, bus_thread_has_replica };
 
 /* ---- Start and end ---- */
 

@@ -68,8 +68,7 @@ struct cluster_replication {
     /* For how long a primary has refused writes because its disk reports errors, or a replica would
      * have done so; 0: there are none. */
     int64_t disk_failed_ms;
-    bool has_unsaved_conf;      /* the last save of nodes.conf has failed */
-    bool has_unsaved_promotion; /* this node has been promoted since the last successful one */
+    bool has_unsaved_promotion; /* this node has been promoted since nodes.conf was last saved */
     int64_t disk_stalled_ms;    /* for how long a write to the append-only file has not returned */
     bool behind; /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to
@@ -112,6 +111,7 @@ struct cluster_host {
     size_t (*count_all_keys)(void *context);
     /* Whether nodes.conf can be written. This accesses the disk, so it is slow. */
     bool (*can_save)(void *context);
+    bool (*has_unsaved_conf)(void *context); /* whether the last save of nodes.conf has failed */
     /* Whether a replica that listens on this port is connected from this IP address, and has sent
      * PSYNC. online: it must also have loaded this node's data. */
     bool (*has_replica)(void *context, const char *ip, int port, bool online);

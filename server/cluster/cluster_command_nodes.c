@@ -130,9 +130,8 @@ bool cluster_failover(
             "ERR This replica has never completed a synchronization with its master. Wait "
             "until INFO replication shows master_link_status:up. CLUSTER FAILOVER TAKEOVER "
             "works now, but loses all data that only the master has");
-    if (how == CLUSTER_FAILOVER_PLAIN &&
-        (cluster->host.replication(cluster->host.context).has_unsaved_conf ||
-            !cluster->host.can_save(cluster->host.context)))
+    if (how == CLUSTER_FAILOVER_PLAIN && (cluster->host.has_unsaved_conf(cluster->host.context) ||
+                                             !cluster->host.can_save(cluster->host.context)))
         return error_set(error, "ERR This replica can't save its cluster configuration file");
     if (how == CLUSTER_FAILOVER_TAKEOVER) {
         cluster_log(cluster, LOG_NOTICE, "Taking over the master (user request).");

@@ -203,7 +203,7 @@ bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setsl
     if (cluster->manual_failover.replica != NULL) /* that replica could miss the change */
         return error_set(error, "%s", "");
     if ((action == CLUSTER_SETSLOT_MIGRATING || action == CLUSTER_SETSLOT_IMPORTING) &&
-        cluster->host.replication(cluster->host.context).has_unsaved_conf)
+        cluster->host.has_unsaved_conf(cluster->host.context))
         return error_set(error, "ERR This node can't save its cluster configuration file");
     if (!cluster_setslot_actions[action](&set))
         return false;

@@ -176,7 +176,7 @@ static bool election_is_wanted(
 static bool election_awaits_disk(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    if (!replication->has_unsaved_conf || replication->primary_lost_data ||
+    if (!cluster->host.has_unsaved_conf(cluster->host.context) || replication->primary_lost_data ||
         election_is_manual(cluster))
         return false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {

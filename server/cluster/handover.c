@@ -101,7 +101,7 @@ static bool handover_check_take(const struct cluster *cluster, const struct clus
     if (successor != NULL && successor != source &&
         node_role_has_just_succeeded(cluster, successor))
         return error_set(error, "A failover occurred during slot migration");
-    if (cluster->host.replication(cluster->host.context).has_unsaved_conf)
+    if (cluster->host.has_unsaved_conf(cluster->host.context))
         return error_set(error, "The target can't save its cluster configuration file");
     if (waited_ms > HANDOVER_TAKE_MS)
         return error_set(error,

@@ -87,8 +87,8 @@ void manual_failover_invited(
     if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
         cluster->manual_failover.deadline != 0 || !replication.has_data || !replication.link_up)
         return;
-    if (replication.disk_failed_ms > 0 || replication.has_unsaved_conf || replication.is_stopping ||
-        (disk_failed && replication.lacks_memory))
+    if (replication.disk_failed_ms > 0 || cluster->host.has_unsaved_conf(cluster->host.context) ||
+        replication.is_stopping || (disk_failed && replication.lacks_memory))
         return;
     if (!cluster->host.can_save(cluster->host.context))
         return; /* this node couldn't save its new role */

@@ -119,7 +119,7 @@ void replica_migration_tick(struct cluster *cluster)
         mine <= (unsigned)config->migration_barrier ||
         replica_migration_choose_replica(cluster, most) != myself ||
         cluster->now - orphan->orphaned_time <= DELAY || config->replica_no_failover ||
-        cluster->host.replication(cluster->host.context).has_unsaved_conf ||
+        cluster->host.has_unsaved_conf(cluster->host.context) ||
         !replica_migration_can_be_spared(cluster, orphan))
         return;
     cluster_log(cluster, LOG_NOTICE, "Migrating to orphaned master %s", node_label(orphan).text);

@@ -36,6 +36,11 @@ static bool can_save(void *context)
     return true;
 }
 
+static bool has_unsaved_conf(void *context)
+{
+    return false;
+}
+
 static bool has_replica(void *context, const char *ip, int port, bool online)
 {
     return true;
@@ -110,7 +115,7 @@ static struct cluster *create(bool as_replica, uint64_t *random)
         .allow_replica_migration = true,
         .listen = { .port = 21502, .bus_port = 31502 } };
     struct cluster_host host = { random, make_random, get_replication, count_keys, count_all_keys,
-        can_save, has_replica };
+        can_save, has_unsaved_conf, has_replica };
     struct buffer text = { 0 };
     struct topology saved;
     buffer_append_text(&text, members);

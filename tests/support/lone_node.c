@@ -26,6 +26,11 @@ static bool lone_node_can_save(void *context)
     return true;
 }
 
+static bool lone_node_has_unsaved_conf(void *context)
+{
+    return false;
+}
+
 static bool lone_node_has_replica(void *context, const char *ip, int port, bool online)
 {
     return true;
@@ -41,7 +46,8 @@ struct cluster *lone_node_create(const char *conf, int64_t node_timeout, int64_t
 {
     struct cluster_config config = { .node_timeout = node_timeout, .listen = { .bus_port = 2 } };
     struct cluster_host host = { NULL, lone_node_make_zeroes, lone_node_replication,
-        lone_node_count_keys, lone_node_count_all_keys, lone_node_can_save, lone_node_has_replica };
+        lone_node_count_keys, lone_node_count_all_keys, lone_node_can_save,
+        lone_node_has_unsaved_conf, lone_node_has_replica };
     struct topology saved;
     struct error error = { "" };
     cr_assert(topology_parse(bytes_of(conf), &saved, &error), "%s", error.text);

@@ -518,7 +518,6 @@ static struct cluster_replication sim_replication_state(void *context)
         .age = node->heard != 0 ? node->sim->now - node->heard : -1,
         .disk_failed_ms = refuses ? node->sim->now - node->disk_since : 0,
         .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
-        .has_unsaved_conf = node->is_unsaved,
         .has_unsaved_promotion = node->has_unsaved_promotion,
         .behind = node->behind,
     };
@@ -540,6 +539,11 @@ static size_t sim_count_keys(void *context, unsigned slot)
 static bool sim_can_save(void *context)
 {
     return ((const struct sim_node *)context)->disk != SIM_DISK_READ_ONLY;
+}
+
+static bool sim_has_unsaved_conf(void *context)
+{
+    return ((const struct sim_node *)context)->is_unsaved;
 }
 
 static bool sim_has_replica(void *context, const char *ip, int port, bool online)
@@ -702,7 +706,7 @@ static void sim_launch(struct sim *sim, unsigned index)
         .listen = { .port = SIM_PORT, .bus_port = SIM_BUS_PORT },
     };
     struct cluster_host host = { node, sim_random_bytes, sim_replication_state, sim_count_keys,
-        sim_count_all_keys, sim_can_save, sim_has_replica };
+        sim_count_all_keys, sim_can_save, sim_has_unsaved_conf, sim_has_replica };
     struct topology saved;
     struct error error = { "" };
     bool is_new = node->saved.len == 0;
