@@ -15,6 +15,7 @@
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
 #include <string.h>
+#include <sys/param.h>
 
 unsigned lost_keys_first_slot(const struct model_node *node)
 {
@@ -352,6 +353,29 @@ static bool lost_keys_are_missing(
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
+/* How many keys are missing from the RDB file that a primary has restarted with, if they are many,
+ * and the unsaved changes that were seen can explain that; otherwise 0. This is for a file whose
+ * age isn't shown by an offset in the history that was seen, as when there are no replicas. */
+static int64_t lost_keys_count_unsaved(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    bool had_aof = seen->saving == MODEL_SAVES_AOF, has_aof = figures->aof != MODEL_AOF_OFF;
+    if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
+        (had_aof && has_aof) || figures->loaded_keys <= 0 ||
+        lost_keys_shared_offset(seen, node) >= 0 || recovery_count_rolled_back(seen, node) > 0 ||
+        figures->second_offset - 1 > seen->offset)
+        return 0;
+    /* Of an append-only file, only the keys of the base are reported as loaded. */
+    int64_t left =
+        had_aof || has_aof ? MAX(figures->loaded_keys, figures->keys) : figures->loaded_keys;
+    int64_t missing = lost_keys_count_unexpired(model, seen) - left;
+    return lost_keys_are_many(seen, missing) && missing <= seen->unsaved_changes &&
+                   !lost_keys_was_flushed(model)
+               ? missing
+               : 0;
+}
+
 /* Whether the primary has continued this data set. A restart from an append-only file changes the
  * replication ID. */
 static bool lost_keys_has_continued(
@@ -418,6 +442,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
         fate.lost = seen->keys - lost_keys_count_left(seen, node);
+    fate.lost = MAX(fate.lost, lost_keys_count_unsaved(model, seen, node));
     bool awaits_holder = fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder);
     if (awaits_holder && lost_keys_stays_away(model->nodes[fate.holder], node)) {
         awaits_holder = false;

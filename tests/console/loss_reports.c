@@ -93,6 +93,49 @@ Test(loss_reports, missing_keys_are_shown_before_they_count_as_lost, CASE_TEST)
     cr_expect(slotctl_finds(options, "keys-lost", "problem", "600 of 4,200"), "%s", slotctl_output);
 }
 
+/* The file of a primary without replicas has no replication offset. */
+static void unsaved_keys_are_reported_after_a_crash(void)
+{
+    cluster = cluster_start(2, 0, "save 3600 1\n");
+    struct node *node = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(node));
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("%s check", options);
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    cluster_fill(cluster, "{06S}unsaved", MORE_KEYS);
+    cr_expect_not(slotctl_finds(options, "keys-lost", "warning", ""), "%s", slotctl_output);
+    node_kill(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    cluster_fill(cluster, "{06S}later", MORE_KEYS);
+    cr_expect(slotctl_finds(options, "keys-lost", "warning", "600 of 1,500"), "%s", slotctl_output);
+}
+
+TEST_BOTH(loss_reports, unsaved_keys_are_reported_after_a_crash, CASE_TEST)
+
+/* The file has an offset from a backlog that has expired. The restart undoes the CONFIG SET. */
+static void unsaved_keys_are_reported_after_a_backup(void)
+{
+    cluster = cluster_start(2, 0, "repl-backlog-ttl 2\nrepl-diskless-sync-delay 0\n");
+    struct node *node = cluster->nodes[0];
+    cluster_fill(cluster, "{06S}", KEYS);
+    cr_assert_eq(slotctl("-p %d backup %s", node_port(node), scratch_path("backup")), 0);
+    wait_until(20000, strcmp(node_text(node, "SAVE"), "OK") == 0);
+    wait_until(20000, node_info_is(node, "repl_backlog_active", "0"));
+    cluster_fill(cluster, "{06S}unsaved", MORE_KEYS);
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    wait_until(20000, node_info_is(node, "aof_rewrite_in_progress", "0"));
+    slotctl("-p %d check", node_port(node));
+    node_kill(node);
+    node_restart(node);
+    expect_found(node_port(node), "keys-lost", "warning", "600 of 1,500");
+}
+
+TEST_BOTH(loss_reports, unsaved_keys_are_reported_after_a_backup, CASE_TEST)
+
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
 Test(loss_reports, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
 {
