@@ -109,15 +109,18 @@ static void findings_find_saved_keys(
     enum { SHOWN_S = 24 * 3600 };
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_figures *figures = &model->nodes[i]->figures;
+        bool has_earlier = figures->previous_copy_age >= 0 && figures->previous_copy_age <= SHOWN_S;
         if (!finding_has_figures(model->nodes[i]) || figures->copy_file[0] == '\0' ||
-            figures->copy_age > SHOWN_S || findings_is_copy_redundant(model, figures))
+            figures->copy_age > SHOWN_S ||
+            (!has_earlier && findings_is_copy_redundant(model, figures)))
             continue;
         struct format keys, age;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has kept a file with %s from a full sync %s ago; that file may have writes that "
+            "%s has kept a file with %s from a full sync %s ago; that file%s may have writes that "
             "the cluster lacks",
             finding_node_name(model, i).text, format_keys(&keys, figures->copy_keys),
-            format_duration(&age, figures->copy_age * 1000));
+            format_duration(&age, figures->copy_age * 1000),
+            has_earlier ? " or an earlier one" : "");
         finding_advise(finding,
             "if keys are missing, run slotctl restore FILE --missing with %s from its working "
             "directory, and with any earlier copies there. This also brings back keys that clients "

@@ -119,6 +119,7 @@ struct model_figures {
     char copy_file[256];                      /* empty: none */
     char copy_replid[41];                     /* the history that they belong to */
     int64_t copy_keys, copy_offset, copy_age; /* the age is in seconds */
+    int64_t previous_copy_age;                /* of the file before that one */
     int64_t libraries;                        /* function libraries */
     struct model_certificate {
         bool loaded;

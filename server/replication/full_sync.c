@@ -246,13 +246,16 @@ static struct {
     uint64_t keys; /* 0: there is none */
     struct journal_history history;
     int64_t offset;
-    int64_t saved_ms; /* monotonic */
+    int64_t saved_ms;    /* monotonic */
+    int64_t previous_ms; /* the same for the copy before it; 0: there is none */
 } last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
 
 static void full_sync_note_copy(const char *name, uint64_t keys, const char *id, int64_t offset)
 {
     pthread_mutex_lock(&last_copy.mutex);
     text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+    if (last_copy.keys > 0)
+        last_copy.previous_ms = last_copy.saved_ms;
     last_copy.keys = keys;
     text_print(last_copy.history.id, sizeof last_copy.history.id, "%s", id);
     last_copy.offset = offset;
@@ -337,6 +340,9 @@ void full_sync_add_info(struct buffer *out)
             last_copy.file, (unsigned long long)last_copy.keys, last_copy.history.id,
             (long long)last_copy.offset,
             (long long)(clock_monotonic_ms() - last_copy.saved_ms) / 1000);
+    if (last_copy.previous_ms != 0)
+        buffer_printf(out, "previous_copy_seconds_ago:%lld\r\n",
+            (long long)(clock_monotonic_ms() - last_copy.previous_ms) / 1000);
     pthread_mutex_unlock(&last_copy.mutex);
 }
 

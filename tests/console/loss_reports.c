@@ -329,6 +329,23 @@ Test(loss_reports, keys_before_the_first_snapshot_are_noted, VARIANT_TEST)
         slotctl_finds(scratch_printf("-p %d", node_port(node)), "no-snapshot", "note", ""));
 }
 
+/* The second file has nothing that the cluster lacks. */
+Test(loss_reports, a_move_to_another_shard_does_not_hide_an_earlier_file, CASE_TEST)
+{
+    cluster =
+        cluster_start(2, 1, "cluster-node-timeout 60000\ncluster-allow-replica-migration no\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    cluster_fill(cluster, "first:", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    node_expect(primary, "OK", "SET {06S}lost 1");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
+    node_expect(primary, "OK", "CLUSTER REPLICATE %s", node_id(cluster->nodes[1]));
+    expect_found(node_port(replica), "keys-saved", "note", "or an earlier one");
+}
+
 /* An outdated replica is promoted by hand. */
 Test(loss_reports, the_file_with_replaced_keys_is_named, VARIANT_TEST)
 {
