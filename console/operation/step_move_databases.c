@@ -28,6 +28,19 @@ static void step_database_ask_target(
         step_move_request_ms(operation), on_reply, slot, argv, 2);
 }
 
+/* Returns a sentence to append to the error. slotctl backup isn't advised, because it refuses a
+ * cluster with open slots. */
+static const char *step_database_advise(const redisReply *reply, const char *error)
+{
+    if (reply == NULL)
+        return "";
+    return strstr(error, "out of range") != NULL || strstr(error, "in cluster mode") != NULL
+               ? ". The target needs slotd or Valkey 9 with a higher cluster-databases; run SAVE "
+                 "on it and copy its RDB "
+                 "file before you restart it"
+               : ". MIGRATE needs that command on its target";
+}
+
 /* Asks the target for the next database in which the source has keys, and finally for database 0. */
 static void step_database_try_next(struct moving_slot *slot);
 
@@ -37,11 +50,7 @@ static void step_database_on_tried(
     struct moving_slot *slot = context;
     char text[300];
     if (error != NULL) {
-        text_print(text, sizeof text, "%.200s%s", error,
-            reply == NULL ? ""
-            : strstr(error, "out of range") != NULL
-                ? ". It needs a higher cluster-databases; run slotctl backup before you restart it"
-                : ". MIGRATE needs that command on its target");
+        text_print(text, sizeof text, "%.160s%s", error, step_database_advise(reply, error));
         slot->opened = step_current(operation)->resumed;
         slot->closed = !slot->opened;
         step_move_slot_failed(slot, node, "SELECT", text);
@@ -68,7 +77,9 @@ void step_database_begin_slot(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
     const struct model_node *source = step_node_in_model(slot->operation, move->source);
-    unsigned count = source != NULL ? source->figures.database_count : 0;
+    /* A slot that is open already should be closed if its own keys allow that. */
+    bool is_open = step_current(slot->operation)->resumed;
+    unsigned count = source != NULL && !is_open ? source->figures.database_count : 0;
     if (move->may_select) {
         step_move_slot_begin(slot);
         return;
@@ -87,8 +98,8 @@ static void step_database_on_confirmed(
         step_move_slot_continue(slot);
         return;
     }
-    text_print(
-        text, sizeof text, "%.200s. The slot has keys in database %u", error, slot->database);
+    text_print(text, sizeof text, "%.100s. The slot has keys in database %u%s", error,
+        slot->database, step_database_advise(reply, error));
     step_move_slot_failed(slot, node, "SELECT", text);
 }
 

@@ -385,6 +385,23 @@ Test(console_peers, no_key_is_copied_to_a_target_that_denies_select, CASE_TEST)
     node_expect(target, "0", "DBSIZE");
 }
 
+Test(console_peers, an_open_slot_needs_only_its_own_databases_on_the_target, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "MSET {06S}moved 1 {06S}left 2");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {06S}moved 0 5000", node_port(target));
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET {b}other 3");
+    expect_done("-p %d --yes fix slots-open", node_port(source));
+    node_expect(target, "2", "DBSIZE");
+    node_expect(source, "1", "DBSIZE");
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
