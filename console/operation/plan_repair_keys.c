@@ -50,10 +50,24 @@ static void plan_repair_note_origin(const struct repair *repair, int from)
             finding_node_name(repair->model, from).text);
 }
 
-static bool plan_repair_check_receiver(const struct repair *repair, int node)
+/* Whether the node had keys in the finding's slots, which it doesn't own, when last counted. */
+static bool plan_repair_has_keys(const struct repair *repair, int node)
 {
-    return plan_risks_check_leftovers(
-        repair->model, node, repair->plan->merges ? repair->accepted.merged : NULL, repair->error);
+    const struct model *model = repair->model;
+    const struct slot_set *slots = repair->finding->slots;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(slots, s) && open_slots_has(model, s) && model->open_keys[s] > 0)
+            return true;
+    return model->nodes[node]->strays_unknown ||
+           model_node_count_strays(model->nodes[node], slots) > 0;
+}
+
+static bool plan_repair_check_receiver(const struct repair *repair, int node, int from)
+{
+    return (!plan_repair_has_keys(repair, from) ||
+               plan_risks_check_payloads(repair->model, node, from, repair->error)) &&
+           plan_risks_check_leftovers(repair->model, node,
+               repair->plan->merges ? repair->accepted.merged : NULL, repair->error);
 }
 
 /* If Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of
@@ -84,7 +98,7 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
-    if (!plan_repair_check_receiver(repair, owner) ||
+    if (!plan_repair_check_receiver(repair, owner, from) ||
         (!repair->model->nodes[from]->says_ok && !plan_repair_announce_owner(repair, from, owner)))
         return false;
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
@@ -171,7 +185,7 @@ bool plan_repair_move_keys(const struct repair *repair)
                 "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
                 "again",
                 finding->name);
-        if (!plan_repair_check_receiver(repair, to))
+        if (!plan_repair_check_receiver(repair, to, from))
             return false;
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
         step->keys = model_node_count_strays(model->nodes[from], &set);
@@ -254,10 +268,15 @@ bool plan_repair_second_owner(const struct repair *repair)
             finding->name);
         return true;
     }
+    struct error why;
+    if (plan_repair_has_keys(repair, from) && !plan_risks_check_payloads(model, to, from, &why)) {
+        plan_note(plan, "%s keeps its keys for now: %s. Then run slotctl fix again", finding->name,
+            why.text);
+        return true;
+    }
     struct plan_step *step = plan_repair_add_keys(repair, to, from, finding->slots);
     step->keys = keys;
     step->bytes = -1;
-    struct error why;
     if (!plan_repair_accepts_eviction(repair) && plan_would_evict(plan, model, &why)) {
         free(plan->steps[--plan->step_count].slots); /* giving up the slots is still urgent */
         plan_note(plan,

@@ -267,10 +267,31 @@ static bool plan_risks_reads_payloads(
 
 /* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
  * stops the move, but a replica skips them, and still appears to be in sync. */
+bool plan_risks_check_payloads(const struct model *model, int to, int from, struct error *error)
+{
+    const struct model_node *source = model->nodes[from], *target = model->nodes[to];
+    for (int n = 0; n < (int)model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (plan_primary_of(model, n) != to)
+            continue;
+        bool may_get_them = plan_risks_reads_payloads(target, source) ||
+                            !model_version_reads(node->figures.version, target->figures.version);
+        if (may_get_them && !plan_risks_reads_payloads(node, source))
+            return error_set(error,
+                "replica %s (%s) may be unable to read the keys that its primary %s would receive "
+                "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
+                "replica first, so that it runs the same server as its primary",
+                finding_node_name(model, n).text, node->figures.version,
+                finding_node_name(model, to).text, finding_node_name(model, from).text,
+                source->figures.version,
+                plan_risks_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
+    }
+    return true;
+}
+
 static bool plan_risks_check_replicas(
     const struct model *model, const struct plan_build_move *move, struct error *error)
 {
-    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
         if (plan_primary_of(model, n) == move->from && model_has_surplus(model, node))
@@ -278,21 +299,9 @@ static bool plan_risks_check_replicas(
                 "%s, and a move could leave them behind. slotctl check shows how to keep them; if "
                 "nobody needs them, stop the replica first",
                 recovery_describe_surplus(model, n).text);
-        if (plan_primary_of(model, n) != move->to)
-            continue;
-        if (capacity_lacks_database(node, source))
+        if (plan_primary_of(model, n) == move->to &&
+            capacity_lacks_database(node, model->nodes[move->from]))
             return capacity_fail(model, n, move->from, error);
-        bool may_get_them = plan_risks_reads_payloads(target, source) ||
-                            !model_version_reads(node->figures.version, target->figures.version);
-        if (may_get_them && !plan_risks_reads_payloads(node, source))
-            return error_set(error,
-                "replica %s (%s) may be unable to read the keys that its primary %s would receive "
-                "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
-                "replica first",
-                finding_node_name(model, n).text, node->figures.version,
-                finding_node_name(model, move->to).text, finding_node_name(model, move->from).text,
-                source->figures.version,
-                plan_risks_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
     }
     return open_slots_check_replicas(model, move->to, error);
 }
@@ -420,7 +429,8 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             !plan_risks_check_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_risks_check_followers(plan, model, &move, error) ||
                                         !plan_risks_check_replicas(model, &move, error) ||
-                                        !plan_risks_check_target(plan, model, &move, error)))) {
+                                        !plan_risks_check_target(plan, model, &move, error))) ||
+            !plan_risks_check_payloads(model, to, from, error)) {
             plan_free(plan);
             return false;
         }

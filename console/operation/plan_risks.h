@@ -16,6 +16,9 @@ bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, st
  * whose leftovers the user wants to be merged, which don't count; otherwise NULL. */
 bool plan_risks_check_leftovers(
     const struct model *model, int target, const struct slot_set *merged, struct error *error);
+/* Fails if a replica of node `to` would skip the keys that `to` receives from node `from`. Both are
+ * indexes in the model. */
+bool plan_risks_check_payloads(const struct model *model, int to, int from, struct error *error);
 
 /* Adds a note for each node that may be unable to read or save the keys that it receives. */
 void plan_risks_note_formats(struct plan *plan, const struct model *model);

@@ -35,9 +35,9 @@ static const char *step_database_advise(const redisReply *reply, const char *err
     if (reply == NULL)
         return "";
     return strstr(error, "out of range") != NULL || strstr(error, "in cluster mode") != NULL
-               ? ". The target needs slotd or Valkey 9 with a higher cluster-databases; run SAVE "
-                 "on it and copy its RDB "
-                 "file before you restart it"
+               ? ". The target and its replicas need a higher cluster-databases, and must all run "
+                 "slotd or all run Valkey 9; before you restart a node, run SAVE and copy its RDB "
+                 "file"
                : ". MIGRATE needs that command on its target";
 }
 
@@ -48,9 +48,9 @@ static void step_database_on_tried(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
-    char text[300];
+    char text[400];
     if (error != NULL) {
-        text_print(text, sizeof text, "%.160s%s", error, step_database_advise(reply, error));
+        text_print(text, sizeof text, "%.200s%s", error, step_database_advise(reply, error));
         slot->opened = step_current(operation)->resumed;
         slot->closed = !slot->opened;
         step_move_slot_failed(slot, node, "SELECT", text);
@@ -88,19 +88,40 @@ void step_database_begin_slot(struct moving_slot *slot)
     step_database_try_next(slot);
 }
 
+/* A replica of the target that lacks the slot's current database, or MODEL_NOBODY. */
+static int step_database_find_lacking_replica(const struct moving_slot *slot)
+{
+    const struct operation *operation = slot->operation;
+    const struct model *model = operation->options.model;
+    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
+    for (int n = 0; n < (int)model->node_count; n++)
+        if (model->nodes[n]->replica && node_id_equal(&model->nodes[n]->primary, target) &&
+            slot->database >= capacity_count_databases(model->nodes[n]))
+            return n;
+    return MODEL_NOBODY;
+}
+
 static void step_database_on_confirmed(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
-    char text[300];
-    if (error == NULL) {
+    int replica = step_database_find_lacking_replica(slot);
+    char text[400];
+    if (error != NULL) {
+        text_print(text, sizeof text, "%.160s. The slot has keys in database %u%s", error,
+            slot->database, step_database_advise(reply, error));
+        step_move_slot_failed(slot, node, "SELECT", text);
+    } else if (replica != MODEL_NOBODY) {
+        text_print(text, sizeof text,
+            "its replica %s has no database %u, in which the slot has keys. Restart that replica "
+            "with the same server and cluster-databases as its primary, after moving its data "
+            "files away, so that it copies all keys again",
+            finding_node_name(operation->options.model, replica).text, slot->database);
+        step_move_slot_failed(slot, node, "the import", text);
+    } else {
         slot->confirmed_database = slot->database;
         step_move_slot_continue(slot);
-        return;
     }
-    text_print(text, sizeof text, "%.100s. The slot has keys in database %u%s", error,
-        slot->database, step_database_advise(reply, error));
-    step_move_slot_failed(slot, node, "SELECT", text);
 }
 
 /* Clients may have begun to use the database after the step has tried the others. */

@@ -402,6 +402,40 @@ Test(console_peers, an_open_slot_needs_only_its_own_databases_on_the_target, CAS
     node_expect(source, "1", "DBSIZE");
 }
 
+/* Node 0 has keys in slot 0, which is open. The target has a replica that runs Redis 7.0. */
+static void expect_fix_refuses_for_a_replica(const char *program, int database, const char *why)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = cluster_add_node(cluster, "redis-server");
+    if (program != NULL) {
+        node_kill(source);
+        node_set_program(source, program);
+        node_restart(source);
+    }
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(target));
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SELECT %d", database);
+    node_expect(source, "OK", "SET {06S} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    cr_expect(slotctl("-p %d --yes fix slots-open", node_port(source)) != 0 && slotctl_printed(why),
+        "%s", slotctl_output);
+    node_expect(source, "1", "DBSIZE");
+}
+
+Test(console_peers, an_open_slot_needs_its_databases_on_the_replicas, CASE_TEST)
+{
+    expect_fix_refuses_for_a_replica(NULL, 3, "has no database 3");
+}
+
+Test(console_peers, an_open_slot_needs_replicas_that_can_read_its_keys, CASE_TEST)
+{
+    expect_fix_refuses_for_a_replica(
+        node_find_peer("valkey"), 0, "a failover would then lose them");
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
