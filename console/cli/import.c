@@ -315,8 +315,9 @@ static void import_check_plan(struct import *import)
     client_run_for(import->client, 1); /* notices closed connections */
     import_find_databases(import);
     if (import_has_restarted(import))
-        import_keep_failure(import, "the source has restarted since the plan was made: make sure "
-                                    "that it still has its keys");
+        import_keep_failure(import,
+            "the source has restarted or failed over since the plan was made: make sure "
+            "that it still has its keys");
     else if (import->total > 0 && cli_databases_sum(&import->databases, true) == 0)
         import_keep_failure(
             import, "the source has no keys any more, although it had some when the plan was made");
