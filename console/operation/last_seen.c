@@ -74,28 +74,45 @@ static unsigned last_seen_count_slots(const struct model_node *node)
     return node->slot_count > 0 && count > node->slot_count ? count : node->slot_count;
 }
 
-/* Saves what the node has now. Returns whether that was worth it. */
+static bool last_seen_has_surplus(const struct model *model, const struct model_node *node)
+{
+    return model_has_surplus(model, node) || model_had_surplus(model, node);
+}
+
+/* Whether the node has changed too little for its entry to be saved again. */
+static bool last_seen_is_current(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *seen = &node->last_seen;
+    const struct model_figures *figures = &node->figures;
+    struct model_last_seen now = lost_keys_summarize(model, index);
+    /* A last copy counts only if it was seen as recently as its primary. */
+    return !now.is_split && !seen->is_split && strcmp(seen->run_id, node->run_id) == 0 &&
+           seen->saving == model_node_saving(node) && seen->saved_at == figures->saved_at &&
+           seen->had_surplus == last_seen_has_surplus(model, node) &&
+           strcmp(seen->replid, figures->replid) == 0 &&
+           lost_keys_has_same_slots(seen, lost_keys_find_slot_owner(model, index)) &&
+           seen->highest_database == capacity_highest_database(node) &&
+           llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
+           llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
+           now.average_ttl / 2 <= seen->average_ttl && seen->average_ttl / 2 <= now.average_ttl &&
+           (seen->unsaved_changes > 0) == (now.unsaved_changes > 0) &&
+           model->merged_wall - seen->wall < REFRESH_MS;
+}
+
+/* Saves what the node has now. Returns whether that was worth it. A replica is saved with its
+ * primary, or keys that it has skipped would later look like replication lag. */
 static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index],
                             *owner = lost_keys_find_slot_owner(model, index);
-    const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
-    struct model_last_seen now = lost_keys_summarize(model, index);
-    enum model_saving saving = model_node_saving(node);
-    bool has_surplus = model_has_surplus(model, node) || model_had_surplus(model, node);
-    /* A last copy counts only if it was seen as recently as its primary. */
-    if (!now.is_split && !seen->is_split && strcmp(seen->run_id, node->run_id) == 0 &&
-        seen->saving == saving && seen->saved_at == figures->saved_at &&
-        seen->had_surplus == has_surplus && strcmp(seen->replid, figures->replid) == 0 &&
-        lost_keys_has_same_slots(seen, owner) &&
-        seen->highest_database == capacity_highest_database(node) &&
-        llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
-        llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
-        now.average_ttl / 2 <= seen->average_ttl && seen->average_ttl / 2 <= now.average_ttl &&
-        (seen->unsaved_changes > 0) == (now.unsaved_changes > 0) &&
-        model->merged_wall - seen->wall < REFRESH_MS)
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (last_seen_is_current(model, index) &&
+        (primary == MODEL_NOBODY || figures->offset == node->last_seen.offset ||
+            last_seen_is_current(model, primary)))
         return false;
+    struct model_last_seen now = lost_keys_summarize(model, index);
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
@@ -109,8 +126,9 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
                    (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
-                   has_surplus, "is_split", now.is_split, "is_refilled", now.is_refilled, "saving",
-                   (int)saving, "saved_at", (json_int_t)figures->saved_at, "highest_database",
+                   last_seen_has_surplus(model, node), "is_split", now.is_split, "is_refilled",
+                   now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
+                   (json_int_t)figures->saved_at, "highest_database",
                    (int)capacity_highest_database(node))) == 0;
 }
 

@@ -450,6 +450,8 @@ Test(loss_reports, a_failover_to_a_replica_that_has_skipped_writes_is_reported, 
                      node_port(primary)),
         0, "%s", slotctl_output);
     cluster_fill(cluster, "{06S}k", 400);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port); /* from now on, the replica's key count doesn't change */
     for (int i = 0; i < 100; i++)
         node_expect(primary, "1", "HSETEX {06S}h%d EX 100000 FIELDS 1 f v", i);
     expect_found(port, "replica-incomplete", "warning", "missing 100");
