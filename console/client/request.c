@@ -4,8 +4,9 @@
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include <hiredis/hiredis.h>
-#include <stdio.h>
 #include <stdlib.h>
+
+enum { WHAT_WORD_MAX = (REQUEST_WHAT_MAX - 2) / 2 }; /* two words, a space and the NUL */
 
 struct client_request *request_new(const struct bytes *argv, size_t argc)
 {
@@ -17,8 +18,11 @@ struct client_request *request_new(const struct bytes *argv, size_t argc)
         data[i] = argv[i].data != NULL ? argv[i].data : "";
         lens[i] = argv[i].len;
         if (i < 2 && !secret_words_has(argv, i)) {
-            what += (size_t)snprintf(request->what + what, REQUEST_WHAT_MAX - what, "%s%.*s",
-                i > 0 ? " " : "", (int)(argv[i].len < 18 ? argv[i].len : 18), data[i]);
+            size_t shown = strnlen(data[i], lens[i] < WHAT_WORD_MAX ? lens[i] : WHAT_WORD_MAX);
+            if (i > 0)
+                request->what[what++] = ' ';
+            memcpy(request->what + what, data[i], shown);
+            what += shown;
         }
     }
     int len = redisFormatCommandArgv(&request->bytes, (int)argc, data, lens);

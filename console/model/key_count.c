@@ -560,28 +560,36 @@ static void key_count_ask_next_node(struct model_key_count *count)
     }
 }
 
-/* Sends the next request. False: nothing is left to ask, or not now. */
-static bool key_count_ask_next(struct model_key_count *count)
+/* Asks for as many of these slots as fit into the window. */
+static void key_count_ask_range(struct model_key_count *count, unsigned first, unsigned last)
 {
-    unsigned slot = 0, last;
-    if (key_count_take_first(&count->open, &slot)) {
-        key_count_ask_open(count, slot);
-    } else if (slot_set_next_range(&count->spans, &slot, &last)) {
-        key_count_ask_stats(count, slot);
-    } else if (key_count_take_first(&count->slots, &slot)) {
+    for (unsigned slot = first; slot <= last && count->waiting < WINDOW; slot++) {
         int node = count->nodes == NULL
                        ? count->model->slots[slot].owner
                        : model_find_id(count->model, &count->nodes[count->asked - 1].id);
+        slot_set_remove(&count->slots, slot);
         key_count_ask_keys(count, node, slot);
-    } else if (count->asked < count->node_count) {
-        key_count_ask_next_node(count);
-    } else if (count->compared < count->node_count && count->waiting == 0) {
-        key_count_ask_hidden(count, &count->nodes[count->compared++]);
-    } else if (count->sampling < SAMPLED_MAX && key_count_take_first(&count->unsampled, &slot)) {
-        key_count_ask_names(count, slot);
-    } else {
-        return false;
     }
+}
+
+/* Sends the next requests. False: nothing is left to ask, or not now. */
+static bool key_count_ask_next(struct model_key_count *count)
+{
+    unsigned slot = 0, last;
+    if (key_count_take_first(&count->open, &slot))
+        key_count_ask_open(count, slot);
+    else if (slot_set_next_range(&count->spans, &slot, &last))
+        key_count_ask_stats(count, slot);
+    else if (slot_set_next_range(&count->slots, &slot, &last))
+        key_count_ask_range(count, slot, last);
+    else if (count->asked < count->node_count)
+        key_count_ask_next_node(count);
+    else if (count->compared < count->node_count && count->waiting == 0)
+        key_count_ask_hidden(count, &count->nodes[count->compared++]);
+    else if (count->sampling < SAMPLED_MAX && key_count_take_first(&count->unsampled, &slot))
+        key_count_ask_names(count, slot);
+    else
+        return false;
     return true;
 }
 
