@@ -166,16 +166,17 @@ static void bitfield_run_writes(struct call *call, const struct bitfield_request
     size_t size = (size_t)request->last_written / 8 + 1;
     char *data = string_edit_begin(call, &key, size);
     size_t len = old_len > size ? old_len : size;
-    bool changed = len > old_len;
+    size_t changes = 0;
     reply_array(call->reply, request->count);
     for (size_t i = 0; i < request->count; i++) {
         const struct operation *operation = &request->operations[i];
         if (operation->action == GET)
             reply_integer(call->reply, bitfield_read(operation, (struct bytes){ data, len }));
         else
-            changed |= bitfield_write(call, operation, data, len);
+            changes += bitfield_write(call, operation, data, len) || len > old_len;
     }
-    if (changed) {
+    if (changes > 0) {
+        call_count_changes(call, changes);
         key_did_change(call, &key);
         key_notify(call, &key, NOTIFY_STRING, "setbit");
     }

@@ -254,6 +254,7 @@ static void flush_run(struct call *call, bool all)
     }
     if (call_from_client(call) && (all || store_databases(call->store) == 1))
         persistence_note_flush();
+    call_count_changes(call, flush->keys);
     tracking_flush(call->executor);
     call_changed(call);
     flush_finish(call, flush, lazily);
@@ -298,6 +299,7 @@ static void flush_announce_key(void *arg, table_cell *cell)
     struct call *call = deletion->call;
     struct bytes name = entry_key(table_cell_entry(cell));
     call_changed(call);
+    call_count_changes(call, 1);
     tracking_touch(call->executor, call->session->id, name);
     if (atomic_load_explicit(&notify_classes, memory_order_relaxed) & NOTIFY_GENERIC)
         notify_send(call, name, NOTIFY_GENERIC, "del");

@@ -17,6 +17,7 @@ static void generic_del(struct call *call)
         struct key key;
         if (key_peek(call, i, &key)) {
             key_delete(call, &key);
+            call_count_changes(call, 1);
             key_notify(call, &key, NOTIFY_GENERIC, "del");
             count++;
         }

@@ -397,6 +397,7 @@ static void geo_search_store(struct call *call, const struct geo_search *search)
     zset_shrink(&result, &limits);
     size_t count = zset_key_store(call, search->store, &result,
         geo_search_is_geosearch(search) ? "geosearchstore" : "georadiusstore");
+    call_count_changes(call, count);
     if (search->shape.kind == GEO_POLYGON && call->changed)
         geo_search_journal_result(call, search);
     reply_integer(call->reply, (int64_t)count);

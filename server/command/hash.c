@@ -52,6 +52,7 @@ static void hash_set_pairs(struct call *call, bool replies_ok)
     for (int i = 2; i < call->argc; i += 2)
         added += hash_put_field(&hash, call->argv[i], call->argv[i + 1], EXPIRY_NEVER);
     hash_end_change(call, &key, &hash);
+    call_count_changes(call, (size_t)call->argc / 2 - 1);
     if (replies_ok)
         reply_ok(call->reply);
     else
@@ -104,6 +105,7 @@ static void hash_hdel(struct call *call)
         removed += hash_remove(&hash, call->argv[i]);
     if (removed > 0) {
         hash_end_change(call, &key, &hash);
+        call_count_changes(call, (size_t)removed);
         key_notify(call, &key, NOTIFY_HASH, "hdel");
         if (hash_count(&hash) == 0)
             collection_delete(call, &key);

@@ -248,6 +248,7 @@ static void hash_changes_end(
     struct bytes delete[] = { BYTES("HDEL"), key->name };
     if (changes->count > 0) {
         hash_end_change(call, key, hash);
+        call_count_changes(call, (size_t)changes->count);
         key_notify(call, key, NOTIFY_HASH, events[changes->kind]);
         if (changes->kind == HASH_EXPIRE)
             hash_changes_journal(call, changes, expire, 5);
@@ -518,6 +519,7 @@ static void hash_set_fields(struct call *call, struct key *key, const struct has
         hash_put_field(&hash, pair[0], pair[1], expiry);
     }
     hash_end_change(call, key, &hash);
+    call_count_changes(call, (size_t)args->count);
     key_notify(call, key, NOTIFY_HASH, "hset");
     if (args->expiry != EXPIRY_NEVER)
         key_notify(call, key, NOTIFY_HASH, "hexpire");

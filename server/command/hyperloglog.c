@@ -110,6 +110,7 @@ static void hyperloglog_pfadd(struct call *call)
     if (!hyperloglog_is_valid_key(call, &key))
         return;
     struct hyperloglog_change change = hyperloglog_begin_change(call, &key);
+    call_count_changes(call, change.is_new);
     bool changed = change.is_new;
     for (int i = 2; i < call->argc; i++) {
         enum hll_outcome outcome = hll_add(&change.hll, call->argv[i], hyperloglog_sparse_max());
@@ -117,6 +118,7 @@ static void hyperloglog_pfadd(struct call *call)
             hyperloglog_fail_change(call, &key, &change);
             return;
         }
+        call_count_changes(call, outcome == HLL_CHANGED);
         changed |= outcome == HLL_CHANGED;
     }
     if (changed)

@@ -339,6 +339,7 @@ static void json_command_mset(struct call *call)
             json_commit_draft(call, &drafts[i]);
         else
             json_revert_draft(&drafts[i]);
+    call_count_changes(call, count);
     free(drafts);
     if (ok)
         reply_ok(call->reply);

@@ -20,6 +20,7 @@ static void list_run_push(struct call *call, enum list_end end, bool only_if_the
     }
     list_key_push(call, &key, end, call->argv + 2, call->argc - 2);
     reply_integer(call->reply, (int64_t)list_from_entry(key.entry)->count);
+    call_count_changes(call, (size_t)call->argc - 2);
     list_key_notify_push(call, &key, end);
 }
 
@@ -191,6 +192,7 @@ static void list_lrem(struct call *call)
     if (list_find_value(list_from_entry(key.entry), call->argv[3], from, &index)) {
         struct list *list = list_key_begin_change(call, &key);
         removed = list_remove_equal(list, call->argv[3], most, from, index);
+        call_count_changes(call, removed);
         list_key_end_removal(call, &key, "lrem");
     }
     reply_integer(call->reply, (int64_t)removed);
@@ -222,6 +224,7 @@ static void list_ltrim(struct call *call)
             list_remove(list, from + count, before - from - count);
         if (from > 0)
             list_remove(list, 0, from);
+        call_count_changes(call, before - count);
         list_key_end_removal(call, &key, "ltrim");
     }
     reply_ok(call->reply);

@@ -51,6 +51,7 @@ void list_key_pop(struct call *call, struct key *key, enum list_end end, size_t 
 {
     struct list *list = list_key_begin_change(call, key);
     list_remove(list, end == LIST_HEAD ? 0 : list->count - count, count);
+    call_count_changes(call, count);
     list_key_end_removal(call, key, end == LIST_HEAD ? "lpop" : "rpop");
 }
 

@@ -207,8 +207,7 @@ static void migration_delete_accepted(
         if (piece->items[i].accepted && migration_delete_key(migration, &piece->items[i]))
             argv[argc++] = entry_key(piece->items[i].entry);
     struct journal *journal = migration->executor->journal;
-    if (argc > 1)
-        counter_add(&migration->executor->counters.changes, 1);
+    counter_add(&migration->executor->counters.changes, argc - 1);
     if (argc > 1 && journal_is_active(journal))
         migration->offset = journal_append(journal, (int)migration->database, argv, argc);
     free(argv);

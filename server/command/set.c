@@ -24,6 +24,7 @@ static void set_sadd(struct call *call)
     }
     if (added > 0) {
         set_key_end_change(call, &key, &set);
+        call_count_changes(call, (size_t)added);
         key_notify(call, &key, NOTIFY_SET, "sadd");
     }
     reply_integer(call->reply, added);
@@ -46,6 +47,7 @@ static void set_srem(struct call *call)
     }
     if (removed > 0) {
         set_key_end_change(call, &key, &set);
+        call_count_changes(call, (size_t)removed);
         key_notify(call, &key, NOTIFY_SET, "srem");
         if (set_count(&set) == 0)
             collection_delete(call, &key);
@@ -62,6 +64,7 @@ static bool set_move_out(struct call *call, struct key *key, const struct set_me
     set = set_key_begin_change(call, key);
     set_remove(&set, member);
     set_key_end_change(call, key, &set);
+    call_count_changes(call, 1);
     key_notify(call, key, NOTIFY_SET, "srem");
     if (set_count(&set) == 0)
         collection_delete(call, key);
@@ -96,6 +99,7 @@ static void set_smove(struct call *call)
     struct set set = exists ? set_key_begin_change(call, &to) : set_create_for(&member, &limits);
     if (set_add(&set, &member, &limits)) {
         set_key_end_change(call, &to, &set);
+        call_count_changes(call, 1);
         key_notify(call, &to, NOTIFY_SET, "sadd");
     }
     reply_integer(call->reply, 1);

@@ -132,6 +132,7 @@ static void set_random_pop_count(struct call *call, struct key *key, size_t want
 {
     struct set set = set_from_entry(key->entry);
     key_notify(call, key, NOTIFY_SET, "spop");
+    call_count_changes(call, wanted < set_count(&set) ? wanted : set_count(&set));
     if (wanted < set_count(&set)) {
         set_random_pop_several(call, key, wanted);
         return;

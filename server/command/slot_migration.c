@@ -182,6 +182,7 @@ static void slot_migration_empty_slot(struct call *call, struct slot *slot)
         return;
     watch_touch_slot(slot);
     block_signal_slot(call->executor, slot);
+    call_count_changes(call, slot->table.used);
     lazy_free_table(store_take_table(call->store, slot));
     call_changed(call);
 }

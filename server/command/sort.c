@@ -167,6 +167,7 @@ static void sort_store_result(
     else
         list_release(list);
     collection_store_result(call, &key, entry, NOTIFY_LIST, "sortstore");
+    call_count_changes(call, stored);
     if (args->other_keys && call->changed)
         sort_journal_result(call, &key);
     reply_integer(call->reply, (int64_t)stored);

@@ -421,6 +421,7 @@ static void stream_xtrim(struct call *call)
         is_newer ? stream_trim_with_effects(call, &key, &args) : stream_trim(stream, &args.trim);
     if (trimmed > 0) {
         key_did_change(call, &key);
+        call_count_changes(call, trimmed);
         key_notify(call, &key, NOTIFY_STREAM, "xtrim");
     }
     if (trimmed > 0 && args.trim.approximate && !is_newer) {

@@ -41,6 +41,7 @@ static void stream_claim_forget(struct call *call, const struct key *key,
     stream_pending_remove(group, id);
     stream_effect_claim(call, key, group, id, call->argv[3], &last);
     call_changed(call);
+    call_count_changes(call, 1);
 }
 
 /* Journals that the entry now belongs to the consumer argv[3], and replies with the entry. */
@@ -50,6 +51,7 @@ static void stream_claim_reply(struct call *call, const struct key *key,
 {
     stream_effect_claim(call, key, group, id, call->argv[3], pending);
     call_changed(call);
+    call_count_changes(call, 1);
     if (only_id)
         stream_reply_id(call, id);
     else

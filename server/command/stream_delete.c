@@ -39,6 +39,7 @@ static void stream_xdel(struct call *call)
         stream_id_from_text(call->argv[i], 0, &id);
         deleted += stream_delete_entry(stream, id);
     }
+    call_count_changes(call, (size_t)deleted);
     if (deleted > 0)
         stream_delete_announce(call, &key);
     reply_integer(call->reply, deleted);
@@ -140,6 +141,7 @@ static void stream_delete_run(struct call *call, bool acknowledges)
             call->reply, stream_delete_one(call, &key, &usage, group, args.references, id));
     }
     stream_usage_free(&usage);
+    call_count_changes(call, length - stream->length);
     if (stream->length < length)
         stream_delete_announce(call, &key);
 }

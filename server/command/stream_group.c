@@ -189,6 +189,7 @@ static void stream_xack(struct call *call)
         stream_id_from_text(call->argv[i], 0, &id);
         count += stream_pending_remove(group, id);
     }
+    call_count_changes(call, (size_t)count);
     if (count > 0)
         call_changed(call);
     reply_integer(call->reply, count);

@@ -151,6 +151,7 @@ struct stream_consumer *stream_ensure_consumer(struct call *call, struct key *ke
     if (!consumer) {
         consumer = stream_consumer_add(group, name);
         call_changed(call);
+        call_count_changes(call, 1);
         key_notify(call, key, NOTIFY_STREAM, "xgroup-createconsumer");
         if (!claim_follows)
             call_effect(call,
@@ -211,6 +212,7 @@ bool stream_acknowledge(
     if (!stream_pending_remove(group, id))
         return false;
     call_changed(call);
+    call_count_changes(call, 1);
     call_effect(call,
         (struct bytes[]){ BYTES("XACK"), key->name, group->name, stream_id_format(id, text) }, 4);
     return true;

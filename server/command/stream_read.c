@@ -281,6 +281,7 @@ static uint64_t stream_read_reply_new(struct call *call, const struct key *key,
     }
     if (count > before) {
         call_changed(call);
+        call_count_changes(call, 1);
         stream_effect_position(call, key, group);
     }
     return count;

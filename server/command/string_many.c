@@ -37,6 +37,7 @@ static void string_set_pairs(struct call *call, int first, int end, int64_t expi
         struct key key;
         key_write(call, i, &key);
         string_put_value(call, &key, call->argv[i + 1], keep_ttl ? string_expiry(&key) : expiry);
+        call_count_changes(call, 1);
         key_notify(call, &key, NOTIFY_STRING, "set");
         if (expiry != ENTRY_NO_EXPIRY)
             key_notify(call, &key, NOTIFY_GENERIC, "expire");

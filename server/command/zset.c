@@ -100,6 +100,7 @@ static void zset_zrem(struct call *call)
     entry_set_value(key.entry, zset.value);
     if (removed > 0) {
         key_did_change(call, &key);
+        call_count_changes(call, (size_t)removed);
         key_notify(call, &key, NOTIFY_ZSET, "zrem");
         zset_key_delete_empty(call, &key);
     }

@@ -122,6 +122,7 @@ bool zset_key_add(struct call *call, struct zset_addition *addition)
         zset_key_reply_added(call, addition);
     else if (!wrong)
         zset_key_add_to_new(call, addition, &key);
+    call_count_changes(call, addition->added + addition->changed);
     bool changed = addition->added || addition->changed;
     if (changed)
         key_notify(call, &key, NOTIFY_ZSET, addition->conditions & ZSET_BY ? "zincr" : "zadd");

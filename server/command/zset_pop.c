@@ -49,6 +49,7 @@ static size_t zset_pop_members(
         span = (struct zset_span){ total - count, total };
     zset_remove_span(&zset, span);
     zset_key_end_change(call, key, &zset);
+    call_count_changes(call, count);
     key_notify(call, key, NOTIFY_ZSET, end == POP_MIN ? "zpopmin" : "zpopmax");
     zset_key_delete_empty(call, key);
     return count;

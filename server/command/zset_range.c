@@ -249,6 +249,7 @@ static void zset_range_remove(struct call *call, enum range_by by, const char *e
         zset = zset_key_begin_change(call, &key);
         zset_remove_span(&zset, span);
         zset_key_end_change(call, &key, &zset);
+        call_count_changes(call, span.end - span.first);
         key_notify(call, &key, NOTIFY_ZSET, event);
         zset_key_delete_empty(call, &key);
     }

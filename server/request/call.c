@@ -138,7 +138,7 @@ void call_journal(struct call *call)
 {
     struct executor *executor = call->executor;
     if (call->changed)
-        counter_add(&executor->counters.changes, 1);
+        counter_add(&executor->counters.changes, call->change_count > 0 ? call->change_count : 1);
     bool itself = call->changed && !call->effects_replaced && !call->no_effect;
     if (itself)
         call_export_effect(call, call->argv, call->argc);

@@ -26,6 +26,7 @@ struct call {
     int first_key;     /* its position in argv; 0: no key */
     bool one_slot;     /* all keys are in call->slot */
     /* Effects: set by the functions below. */
+    size_t change_count;   /* call_count_changes */
     bool changed;          /* call_changed */
     bool effects_replaced; /* call_effect: the request itself is not journaled */
     bool no_effect;        /* call_no_effect */
@@ -65,6 +66,13 @@ void call_no_effect(struct call *call); /* the change is not journaled */
 /* An effect that goes before the request, which is journaled all the same: the DEL of an expired
  * key. */
 void call_side_effect(struct call *call, const struct bytes *argv, int argc);
+
+/* For save points and rdb_changes_since_last_save, a command counts the keys or elements that it has
+ * changed, as in Redis. A command that only calls call_changed counts as one change. */
+static inline void call_count_changes(struct call *call, size_t count)
+{
+    call->change_count += count;
+}
 
 /* For dispatch. Gives the command's effects to the journal; within a transaction they are gathered
  * until its end. */
