@@ -289,6 +289,15 @@ bool plan_risks_check_payloads(const struct model *model, int to, int from, stru
     return true;
 }
 
+bool plan_risks_check_databases(const struct model *model, int to, int from, struct error *error)
+{
+    for (int n = 0; n < (int)model->node_count; n++)
+        if (plan_primary_of(model, n) == to &&
+            capacity_lacks_database(model->nodes[n], model->nodes[from]))
+            return capacity_fail(model, n, from, error);
+    return true;
+}
+
 static bool plan_risks_check_replicas(
     const struct model *model, const struct plan_build_move *move, struct error *error)
 {
@@ -299,11 +308,9 @@ static bool plan_risks_check_replicas(
                 "%s, and a move could leave them behind. slotctl check shows how to keep them; if "
                 "nobody needs them, stop the replica first",
                 recovery_describe_surplus(model, n).text);
-        if (plan_primary_of(model, n) == move->to &&
-            capacity_lacks_database(node, model->nodes[move->from]))
-            return capacity_fail(model, n, move->from, error);
     }
-    return open_slots_check_replicas(model, move->to, error);
+    return plan_risks_check_databases(model, move->to, move->from, error) &&
+           open_slots_check_replicas(model, move->to, error);
 }
 
 /* Valkey tells only connected replicas that it imports a slot. */

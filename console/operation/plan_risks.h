@@ -19,6 +19,8 @@ bool plan_risks_check_leftovers(
 /* Fails if a replica of node `to` would skip the keys that `to` receives from node `from`. Both are
  * indexes in the model. */
 bool plan_risks_check_payloads(const struct model *model, int to, int from, struct error *error);
+/* The same if `to` or one of its replicas lacks a database in which `from` has keys. */
+bool plan_risks_check_databases(const struct model *model, int to, int from, struct error *error);
 
 /* Adds a note for each node that may be unable to read or save the keys that it receives. */
 void plan_risks_note_formats(struct plan *plan, const struct model *model);

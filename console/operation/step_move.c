@@ -152,6 +152,7 @@ void step_move_begin(struct operation *operation)
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && (step_count_must_wait(operation) || step_move_must_wait(operation)))
         return;
+    step_move_replicas_check(operation);
     if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
         if (move->crossing.needs_full_check)
             step_crossing_repeat(operation);
@@ -159,7 +160,6 @@ void step_move_begin(struct operation *operation)
             step_atomic_begin_batch(operation);
         return;
     }
-    step_move_replicas_check(operation);
     for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++) {
         if (move->slots[i].busy || !slot_set_next_range(&move->left, &number, &last))
             continue;

@@ -373,7 +373,7 @@ bool step_move_replicas_keep_up(const struct step_move *move);
 bool step_move_replicas_have_all(struct operation *operation);
 /* At the end of the step: fails it if the target was lost before a replica had everything. */
 void step_move_replicas_finish(struct operation *operation);
-/* Makes the step fail if the target has gained a replica that can't learn of an import. */
+/* Makes the step fail if the target has gained a replica that would lose the arriving keys. */
 void step_move_replicas_check(struct operation *operation);
 /* Whether a replica has missed the start of the import, and would learn of it if the target were
  * told again. */

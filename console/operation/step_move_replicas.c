@@ -20,6 +20,7 @@
 #include "console/model/open_slots.h"
 #include "console/model/takeover.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -420,7 +421,20 @@ void step_move_replicas_finish(struct operation *operation)
     move->failing = true;
 }
 
-/* --- replicas that don't know of the import, see open_slots.h --- */
+/* --- replicas that would lose the arriving keys --- */
+
+/* Repeats the checks of the plan, because a replica may have joined since. target: in the model. */
+static bool step_replicas_can_keep_keys(
+    const struct operation *operation, int target, struct error *why)
+{
+    const struct model *model = operation->options.model;
+    int source = model_find_id(model, &operation->plan.nodes[operation->move->source].id);
+    if (operation->move->method.commands == MIGRATION_NONE &&
+        !open_slots_check_replicas(model, target, why))
+        return false;
+    return source == MODEL_NOBODY || (plan_risks_check_databases(model, target, source, why) &&
+                                         plan_risks_check_payloads(model, target, source, why));
+}
 
 void step_move_replicas_check(struct operation *operation)
 {
@@ -428,9 +442,8 @@ void step_move_replicas_check(struct operation *operation)
     int target = step_replicas_find_target(operation);
     struct error why;
     if (step_move_is_ending(operation) || step_current(operation)->resumed ||
-        step_current(operation)->left_behind || move->method.commands != MIGRATION_NONE ||
-        slot_set_is_empty(&move->left) || target == MODEL_NOBODY ||
-        open_slots_check_replicas(operation->options.model, target, &why))
+        step_current(operation)->left_behind || slot_set_is_empty(&move->left) ||
+        target == MODEL_NOBODY || step_replicas_can_keep_keys(operation, target, &why))
         return;
     text_print(move->failure, sizeof move->failure, "%s", why.text);
     move->failed_at = move->target;

@@ -436,6 +436,28 @@ Test(console_peers, an_open_slot_needs_replicas_that_can_read_its_keys, CASE_TES
         node_find_peer("valkey"), 0, "a failover would then lose them");
 }
 
+Test(console_peers, a_move_stops_if_a_new_replica_lacks_a_database, LONG_TEST)
+{
+    const char *output = scratch_path("reshard.out");
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, replica);
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET {c} value"); /* slot 7365 */
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes --rate 10 reshard --to %d --range 0-7365",
+                                  node_port(source), node_port(target)));
+    wait_until(30000, cluster_owner_of_slot(cluster, 0) == target);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(target));
+    cr_expect(wait_for(30000, strstr(file_read(output, NULL), "has keys in database 3")), "%s",
+        file_read(output, NULL));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_expect(source, "1", "DBSIZE");
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
