@@ -206,6 +206,43 @@ static bool plan_risks_check_lost_followers(const struct plan *plan, const struc
     return true;
 }
 
+static bool plan_risks_reads_payloads(
+    const struct model_node *node, const struct model_node *source)
+{
+    return model_version_reads(node->figures.version, source->figures.version) &&
+           !plan_risks_lacks_rdb_format(node, source);
+}
+
+/* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
+ * stops the move, but a replica skips them, and still appears to be in sync. */
+static bool plan_risks_skips_payloads(const struct model_node *replica,
+    const struct model_node *target, const struct model_node *source)
+{
+    bool may_get_them = plan_risks_reads_payloads(target, source) ||
+                        !model_version_reads(replica->figures.version, target->figures.version);
+    return may_get_them && !plan_risks_reads_payloads(replica, source);
+}
+
+/* Whether a node has the databases of `to`, and can store all that the plan moves there. */
+static bool plan_risks_can_follow(
+    struct plan *plan, const struct model *model, int index, int to, struct error *why)
+{
+    const struct model_node *node = model->nodes[index], *target = model->nodes[to];
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        int holder = capacity_lacks_database(node, target) ? to : move.from;
+        if (move.to != to)
+            continue;
+        if (capacity_lacks_database(node, model->nodes[holder]))
+            return error_set(why, "%s", capacity_describe(model, index, holder).text);
+        /* A node follows only after the keys of its own shard have moved. */
+        if (plan_primary_of(model, index) != move.from &&
+            plan_risks_skips_payloads(node, target, model->nodes[move.from]))
+            return error_set(why, "it may be unable to read the keys from %s (%s)",
+                finding_node_name(model, move.from).text, model->nodes[move.from]->figures.version);
+    }
+    return true;
+}
+
 /* A replica of Redis or Valkey can be elected before it has the data of its new primary, or if it
  * can't read that data. A node gets a new primary if its shard loses its last slot, or if the
  * target is a new primary without replicas. If an emptied primary becomes a replica, its replicas
@@ -229,6 +266,13 @@ static bool plan_risks_check_followers(struct plan *plan, const struct model *mo
             empties && plan_primary_of(model, n) == move->from
                 ? plan_risks_may_migrate(node) || plan_risks_may_migrate(source)
                 : attracts && plan_risks_may_migrate(node) && plan_risks_is_spare(model, node);
+        struct error why;
+        if (may_follow && node->settings.known[SETTING_REPLICA_MIGRATION] &&
+            !plan_risks_can_follow(plan, model, n, to, &why))
+            return error_set(error,
+                "%s could automatically become a replica of %s, but %s. First run %s %s",
+                finding_node_name(model, n).text, finding_node_name(model, to).text, why.text,
+                slotctl.text, advice);
         if (!may_follow || model_node_is_slotd(node) || model_node_lacks_json(node, target))
             continue;
         follower = follower == MODEL_NOBODY || node->replica ? n : follower;
@@ -258,25 +302,12 @@ static bool plan_risks_check_followers(struct plan *plan, const struct model *mo
     return true;
 }
 
-static bool plan_risks_reads_payloads(
-    const struct model_node *node, const struct model_node *source)
-{
-    return model_version_reads(node->figures.version, source->figures.version) &&
-           !plan_risks_lacks_rdb_format(node, source);
-}
-
-/* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
- * stops the move, but a replica skips them, and still appears to be in sync. */
 bool plan_risks_check_payloads(const struct model *model, int to, int from, struct error *error)
 {
     const struct model_node *source = model->nodes[from], *target = model->nodes[to];
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
-        if (plan_primary_of(model, n) != to)
-            continue;
-        bool may_get_them = plan_risks_reads_payloads(target, source) ||
-                            !model_version_reads(node->figures.version, target->figures.version);
-        if (may_get_them && !plan_risks_reads_payloads(node, source))
+        if (plan_primary_of(model, n) == to && plan_risks_skips_payloads(node, target, source))
             return error_set(error,
                 "replica %s (%s) may be unable to read the keys that its primary %s would receive "
                 "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
@@ -432,12 +463,13 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
+        bool is_empty = move.step->resumed && move.step->keys == 0; /* and gets no new keys */
         if (!guard_permits(model, &request, error) ||
             !plan_risks_check_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_risks_check_followers(plan, model, &move, error) ||
                                         !plan_risks_check_replicas(model, &move, error) ||
                                         !plan_risks_check_target(plan, model, &move, error))) ||
-            !plan_risks_check_payloads(model, to, from, error)) {
+            (!is_empty && !plan_risks_check_payloads(model, to, from, error))) {
             plan_free(plan);
             return false;
         }

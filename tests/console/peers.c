@@ -458,6 +458,29 @@ Test(console_peers, a_move_stops_if_a_new_replica_lacks_a_database, LONG_TEST)
     node_expect(source, "1", "DBSIZE");
 }
 
+/* Redis and Valkey exit when they load a snapshot with more databases than they have. */
+Test(console_peers, an_emptied_node_does_not_follow_a_primary_with_more_databases, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *target = cluster->nodes[0], *source = cluster_add_node(cluster, NULL);
+    port = node_port(target);
+    cluster_meet_node(cluster, source);
+    cluster_wait_ok(cluster, 20000);
+    expect_done("-p %d --yes reshard --to %d --range 0", port, node_port(source));
+    node_expect(cluster->nodes[1], "OK", "SELECT 3");
+    node_expect(cluster->nodes[1], "OK", "SET {a} value");
+    cr_expect(slotctl("-p %d -n reshard --to %d --range 0,15495", port, port) == 1 &&
+                  slotctl_printed("has keys in database 3"),
+        "%s", slotctl_output);
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(target, "OK", "SET {b} value");
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0", port, port) == 1 &&
+                  slotctl_printed("has keys in database 3"),
+        "%s", slotctl_output);
+    node_expect(source, "OK", "CONFIG SET cluster-allow-replica-migration no");
+    expect_done("-p %d --yes reshard --to %d --range 0", port, port);
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
