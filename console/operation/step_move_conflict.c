@@ -14,6 +14,7 @@
  * If the target has refused keys for another reason, the move ends, too. The error names no key,
  * but the refused ones are those that the source still has. */
 #include "common/memory.h"
+#include "common/number.h"
 #include "common/rdb.h"
 #include "common/text.h"
 #include "console/client/reply.h"
@@ -35,7 +36,8 @@ enum {
 /* How to read the contents of a value. */
 struct move_listing {
     const char *words[LISTING_WORDS]; /* see step_conflict_ask_words */
-    size_t width; /* of the entries that have to be sorted; 0: the order is part of the value */
+    size_t width;    /* of the entries that have to be sorted; 0: the order is part of the value */
+    bool has_scores; /* every second element is a number, which servers print differently */
 };
 
 static void step_conflict_compare_next(struct moving_slot *slot);
@@ -299,7 +301,7 @@ static const struct move_listing *step_conflict_choose_listing(struct bytes payl
 {
     static const struct move_listing set = { { "SMEMBERS" }, 1 }, hash = { { "HGETALL" }, 2 },
                                      list = { { "LRANGE", "0", "-1" }, 0 },
-                                     zset = { { "ZRANGE", "0", "-1", "WITHSCORES" }, 0 };
+                                     zset = { { "ZRANGE", "0", "-1", "WITHSCORES" }, 0, true };
     switch (payload.len > 0 ? (uint8_t)payload.data[0] : RDB_TYPE_STRING) {
     case RDB_TYPE_SET:
     case RDB_TYPE_SET_INTSET:
@@ -339,8 +341,12 @@ static bool step_conflict_write_contents(
     if (is_list && width > 0)
         qsort(texts, reply->elements / width, width * sizeof *texts, step_conflict_compare_members);
     for (size_t i = 0; is_list && i < reply->elements; i++) {
-        buffer_append(out, &texts[i].len, sizeof texts[i].len);
-        buffer_append(out, texts[i].data, texts[i].len);
+        struct bytes text = texts[i];
+        double score;
+        if (listing->has_scores && i % 2 == 1 && number_parse_double(text, &score))
+            text = (struct bytes){ (const char *)&score, sizeof score };
+        buffer_append(out, &text.len, sizeof text.len);
+        buffer_append(out, text.data, text.len);
     }
     free(texts);
     return is_list;

@@ -481,6 +481,19 @@ Test(console_peers, an_emptied_node_does_not_follow_a_primary_with_more_database
     expect_done("-p %d --yes reshard --to %d --range 0", port, port);
 }
 
+/* Redis 7.0 prints the score as 0.10000000000000001. */
+Test(console_peers, equal_scores_are_no_conflict, CASE_TEST)
+{
+    cluster = cluster_start_mixed(01, 2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "1", "ZADD {06S} 0.1 member");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "1", "ZADD {06S} 0.1 member");
+    expect_done("-p %d --yes fix slots-open", node_port(source));
+}
+
 /* The second source accepts no connections when its turn comes. */
 Test(console_peers, all_databases_move_although_connections_are_rejected_for_a_while, CASE_TEST)
 {
