@@ -349,6 +349,14 @@ static void persistence_keep_newer_dump(void)
     free(path);
 }
 
+static bool persistence_has_dump(void)
+{
+    char *path = config_text(CONFIG_DBFILENAME);
+    bool exists = access(path, F_OK) == 0;
+    free(path);
+    return exists;
+}
+
 /* A primary that starts with older data can make its replicas delete theirs. And an AOF base is
  * valid only with the incremental files that were written after it. */
 static void persistence_log_recovery(void)
@@ -396,6 +404,8 @@ bool persistence_load(bool is_replica, struct error *error)
         data_set_set_synced_offset(0); /* there is no shard whose data it might lack */
     data_set_note_start();
     rdb_save_data_loaded();
+    if (has_aof && !is_foreign && !persistence_has_dump()) /* a dump may have other data */
+        rdb_save_mark_unsaved();
     return ok;
 }
 

@@ -8,6 +8,7 @@
 #include "server/persistence/file_shard.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
+#include "server/script/libraries.h"
 #include "server/snapshot/rdb_file.h"
 #include "server/snapshot/snapshot_file.h"
 #include "server/sys/clock.h"
@@ -72,6 +73,16 @@ void rdb_save_data_loaded(void)
     pthread_mutex_lock(&mutex);
     state.last_save = clock_unix_ms() / 1000;
     state.loaded_changes = state.saved_changes = rdb_save_count_changes();
+    pthread_mutex_unlock(&mutex);
+}
+
+/* Only differences between the counts are used, so they may wrap around. */
+void rdb_save_mark_unsaved(void)
+{
+    uint64_t count = data_set_count_keys() + libraries_count();
+    pthread_mutex_lock(&mutex);
+    state.saved_changes -= count;
+    state.started_changes -= count;
     pthread_mutex_unlock(&mutex);
 }
 

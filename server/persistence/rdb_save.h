@@ -12,6 +12,9 @@ struct snapshotter;
 void rdb_save_open(struct snapshotter *snapshotter); /* call this first */
 /* The data set has just been loaded from a file: changes count from here. */
 void rdb_save_data_loaded(void);
+/* The data has come from elsewhere than the RDB file, so each key and function library counts as an
+ * unsaved change, but not as a change since the load. Any thread. */
+void rdb_save_mark_unsaved(void);
 /* Installs the file that the data set was just loaded from as the RDB file. Blocks on disk I/O.
  * False, with an error: the RDB file may still be the old one. */
 bool rdb_save_adopt(const char *path, struct error *error);

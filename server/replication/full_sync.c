@@ -233,7 +233,9 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
 static void full_sync_keep_file(void)
 {
     struct error error;
-    if (config_text_is_set(CONFIG_SAVE) && !rdb_save_adopt(path, &error)) {
+    if (!config_text_is_set(CONFIG_SAVE)) {
+        rdb_save_mark_unsaved(); /* save points may be set later */
+    } else if (!rdb_save_adopt(path, &error)) {
         log_write(LOG_WARNING, "Cannot keep the snapshot of the primary: %s", error.text);
         rdb_save_begin(true, NULL, NULL, NULL);
     }

@@ -491,3 +491,22 @@ Test(last_copy_files, replica_saves_its_data_if_the_base_of_its_primary_was_repl
     wait_until(20000, strcmp(node_text(replica, "DBSIZE"), "1") == 0);
     cr_expect_eq(count_copies(replica), 1);
 }
+
+static void expect_save_point_is_reached(struct node *node, int changes)
+{
+    int64_t saves = node_info_number(node, "rdb_saves");
+    node_expect(node, "OK", "CONFIG SET save %s", scratch_printf("1 %d", changes));
+    wait_until(20000, node_info_number(node, "rdb_saves") > saves);
+}
+
+Test(last_copy_files, keys_that_are_not_in_the_rdb_file_reach_a_save_point, CASE_TEST)
+{
+    struct node *primary = node_start("appendonly yes\n");
+    node_expect(primary, "OK", "MSET a 1 b 2 c 3");
+    node_kill(primary);
+    node_restart(primary);
+    expect_save_point_is_reached(primary, 3);
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    expect_save_point_is_reached(replica, 3);
+}
