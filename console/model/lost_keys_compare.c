@@ -328,12 +328,22 @@ static bool lost_keys_has_missed_history(
            lost_keys_are_many(seen, seen->keys - node->last_seen.keys);
 }
 
+/* How many of the keys that were seen are missing if at most `left` remained `ms` later. Keys that
+ * were presumed to expire must not make up for missing keys without an expiry. */
+static int64_t lost_keys_count_missing(
+    const struct model_last_seen *seen, const struct model_node *node, int64_t left, int64_t ms)
+{
+    int64_t permanent = (seen->keys - seen->expires) - (node->figures.keys - node->figures.expires);
+    return MAX(recovery_count_unexpired(seen, ms) - left, MIN(permanent, seen->keys - left));
+}
+
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
  * to explain that, or was seen without them. */
 static bool lost_keys_was_behind(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    int64_t missing = lost_keys_count_unexpired(model, seen) - node->figures.keys;
+    int64_t missing =
+        lost_keys_count_missing(seen, node, node->figures.keys, lost_keys_age(model, seen));
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
                (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
@@ -366,10 +376,11 @@ static int64_t lost_keys_count_unsaved(
         lost_keys_shared_offset(seen, node) >= 0 || recovery_count_rolled_back(seen, node) > 0 ||
         figures->second_offset - 1 > seen->offset)
         return 0;
-    /* Of an append-only file, only the keys of the base are reported as loaded. */
-    int64_t left =
-        had_aof || has_aof ? MAX(figures->loaded_keys, figures->keys) : figures->loaded_keys;
-    int64_t missing = lost_keys_count_unexpired(model, seen) - left;
+    int64_t age = lost_keys_age(model, seen);
+    int64_t missing =
+        lost_keys_count_missing(seen, node, figures->loaded_keys, age - figures->uptime * 1000);
+    if (had_aof || has_aof) /* only the keys of its base are reported as loaded */
+        missing = MIN(missing, lost_keys_count_missing(seen, node, figures->keys, age));
     return lost_keys_are_many(seen, missing) && missing <= seen->unsaved_changes &&
                    !lost_keys_was_flushed(model)
                ? missing

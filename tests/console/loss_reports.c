@@ -136,6 +136,22 @@ static void unsaved_keys_are_reported_after_a_backup(void)
 
 TEST_BOTH(loss_reports, unsaved_keys_are_reported_after_a_backup, CASE_TEST)
 
+/* After a quarter of their TTL, the sessions are assumed to have expired. */
+Test(loss_reports, keys_with_an_expiry_do_not_hide_the_loss_of_others, LONG_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster->nodes[0];
+    for (int i = 0; i < 200; i++)
+        node_expect(node, "OK", "SET {06S}session:%d x EX 60", i);
+    node_expect(node, "OK", "SAVE");
+    cluster_fill(cluster, "{06S}", 100);
+    slotctl("-p %d check", node_port(node));
+    wait_until(30000, node_integer(node, "TTL {06S}session:0") < 45);
+    node_kill(node);
+    node_restart(node);
+    expect_found(node_port(node), "keys-lost", "warning", "100 of 300");
+}
+
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
 Test(loss_reports, a_loss_after_a_reshard_is_reported, VARIANT_TEST)
 {
