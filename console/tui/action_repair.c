@@ -46,8 +46,9 @@ struct request {
     struct node_id node;
     struct slot_set slots; /* empty: it isn't about slots */
     enum setting setting;
-    bool lossy;  /* the user accepts that keys of these slots may be lost */
-    bool merges; /* the user wants their leftovers to be merged */
+    int64_t described_at; /* merged_at of the model that the dialog's text is from */
+    bool lossy;           /* the user accepts that keys of these slots may be lost */
+    bool merges;          /* the user wants their leftovers to be merged */
 };
 
 static const struct finding *action_find_again(
@@ -223,22 +224,11 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
         choice_dialog_add_row(dialog, REPAIR_MERGE, -1, "Merge the copy: show the plan");
 }
 
-void action_show_problem(struct tui *tui, const struct finding *finding)
+/* Returns whether there is a safe repair. */
+static bool action_describe_problem(
+    struct choice_dialog *dialog, const struct model *model, const struct finding *finding)
 {
-    static const char *const titles[] = {
-        [FINDING_NOTE] = "Note",
-        [FINDING_WARNING] = "Warning",
-        [FINDING_PROBLEM] = "Problem",
-    };
-    const struct model *model = tui->model;
-    struct choice_dialog *dialog = choice_dialog_new(titles[finding->severity]);
-    struct request *request = memory_alloc_zeroed(1, sizeof *request);
     struct error error = { "" };
-    request->row = finding->row;
-    request->node = finding->node;
-    request->setting = finding->setting;
-    if (finding->slots != NULL)
-        request->slots = *finding->slots;
     bool repairable = finding->repair != REPAIR_NONE;
     bool safe = repairable && plan_repair_is_possible(model, finding, NULL, &error);
     action_add_sentence(dialog, "", finding->text);
@@ -252,6 +242,43 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
         action_add_sentence(dialog, "What to do: ", finding->advice);
     if (repairable && !safe && strstr(finding->advice, error.text) == NULL)
         action_add_sentence(dialog, "There is no safe repair: ", error.text);
+    return safe;
+}
+
+/* The advice can reverse while the dialog is open. The rows stay, as each repair gets a new plan. */
+static void action_update_problem(
+    const struct tui *tui, struct choice_dialog *dialog, void *context)
+{
+    struct request *request = context;
+    const struct finding *finding = action_find_again(tui->model, request);
+    if (finding == NULL) {
+        choice_dialog_set_warning(
+            dialog, "This is no longer reported, so the advice below is outdated.");
+    } else if (request->described_at != tui->model->merged_at) {
+        request->described_at = tui->model->merged_at;
+        choice_dialog_clear_text(dialog);
+        action_describe_problem(dialog, tui->model, finding);
+    }
+}
+
+void action_show_problem(struct tui *tui, const struct finding *finding)
+{
+    static const char *const titles[] = {
+        [FINDING_NOTE] = "Note",
+        [FINDING_WARNING] = "Warning",
+        [FINDING_PROBLEM] = "Problem",
+    };
+    const struct model *model = tui->model;
+    struct choice_dialog *dialog = choice_dialog_new(titles[finding->severity]);
+    struct request *request = memory_alloc_zeroed(1, sizeof *request);
+    request->described_at = model->merged_at;
+    request->row = finding->row;
+    request->node = finding->node;
+    request->setting = finding->setting;
+    if (finding->slots != NULL)
+        request->slots = *finding->slots;
+    bool safe = action_describe_problem(dialog, model, finding);
     action_add_answers(dialog, model, finding, safe);
+    choice_dialog_set_update(dialog, action_update_problem);
     choice_dialog_open(tui, dialog, action_take_repair, request);
 }

@@ -32,6 +32,7 @@ struct choice_dialog {
     int text_shown;    /* how many there is room for */
     int text_hidden;   /* how many more there are */
     void (*answer)(struct tui *tui, void *context, int value);
+    choice_dialog_update *update; /* may be NULL */
     void *context;
     struct baseline *baseline; /* owned; NULL: the answer is valid in any state */
 };
@@ -62,6 +63,17 @@ void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format,
     va_start(args, format);
     vsnprintf(dialog->warning, sizeof dialog->warning, format, args);
     va_end(args);
+}
+
+void choice_dialog_clear_text(struct choice_dialog *dialog)
+{
+    dialog->text.len = 0;
+    dialog->warning[0] = '\0';
+}
+
+void choice_dialog_set_update(struct choice_dialog *dialog, choice_dialog_update *update)
+{
+    dialog->update = update;
 }
 
 void choice_dialog_add_row(
@@ -119,7 +131,11 @@ static int choice_dialog_text_rows(const struct choice_dialog *dialog, int cols)
 
 static void choice_dialog_size(struct tui *tui, void *state, int *rows, int *cols)
 {
-    const struct choice_dialog *dialog = state;
+    struct choice_dialog *dialog = state;
+    if (dialog->update != NULL) {
+        dialog->update(tui, dialog, dialog->context);
+        buffer_terminate(&dialog->text);
+    }
     if (dialog->baseline != NULL)
         tasks_watch_baseline(tui->tasks);
     *cols = *cols < CHOICE_WIDTH ? *cols : CHOICE_WIDTH;

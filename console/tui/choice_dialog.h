@@ -19,6 +19,11 @@ void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ..
  * it takes room from the rows. The smallest screen has four lines of 35 columns for it. */
 void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+void choice_dialog_clear_text(struct choice_dialog *dialog); /* the paragraphs and the warning */
+/* Is called before each redraw with the context of choice_dialog_open, and may change the text. */
+typedef void choice_dialog_update(
+    const struct tui *tui, struct choice_dialog *dialog, void *context);
+void choice_dialog_set_update(struct choice_dialog *dialog, choice_dialog_update *update);
 /* Adds a row. value: what the answer function gets. shard: the shard whose letter is shown before
  * the text, as an index in the model; -1: none. */
 void choice_dialog_add_row(struct choice_dialog *dialog, int value, int shard, const char *format,

@@ -512,3 +512,31 @@ Test(loss_reports, a_former_primary_keeps_the_keys_that_its_successor_has_evicte
     cr_expect_eq(
         slotctl("-p %d --yes remove %d", port, node_port(primary)), 1, "%s", slotctl_output);
 }
+
+Test(loss_reports, an_open_dialog_says_that_its_advice_is_outdated, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "%s", "");
+    node_kill(cluster->nodes[1]);
+    struct terminal *terminal =
+        terminal_start(160, 40, "", "%s -p %d", console_path(), node_port(cluster->nodes[0]));
+    terminal_wait(terminal, SHOW_MS, "not served");
+    press(terminal, "Enter", "Effect on clients");
+    cr_expect_not(terminal_shows(terminal, "no longer reported"));
+    node_restart(cluster->nodes[1]);
+    terminal_wait(terminal, SHOW_MS, "no longer reported");
+    terminal_end(terminal);
+}
+
+Test(loss_reports, an_open_dialog_shows_the_current_state, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "maxmemory-policy noeviction\n");
+    cluster_fill(cluster, "{06S}a", 100);
+    struct terminal *terminal =
+        terminal_start(60, 24, "", "%s -p %d", console_path(), node_port(cluster->nodes[0]));
+    terminal_wait(terminal, SHOW_MS, "would lose 100");
+    press(terminal, "Enter", "Effect on clients");
+    cluster_fill(cluster, "{06S}b", 100);
+    wait_until(SHOW_MS,
+        terminal_shows(terminal, "would lose 200") && !terminal_shows(terminal, "would lose 100"));
+    terminal_end(terminal);
+}
