@@ -26,6 +26,7 @@
 #include "common/crc64.h"
 #include "common/memory.h"
 #include "common/text.h"
+#include <dirent.h>
 #include <errno.h>
 #include <glob.h>
 #include <limits.h>
@@ -322,21 +323,44 @@ bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX])
     return true;
 }
 
-/* The append-only file is outdated if it was disabled for a while, or if the node has crashed before
- * the first rewrite after a full sync had ended. The next save would then overwrite an RDB file that
- * may be the only one with the data. */
+/* Whether the end of an append-only file has been cut off since then: see aof_files_cut. */
+static bool persistence_was_aof_cut_since(int64_t unix_ms)
+{
+    char *path = config_text(CONFIG_APPENDDIRNAME);
+    DIR *directory = opendir(path);
+    free(path);
+    if (!directory)
+        return false;
+    bool found = false;
+    struct stat status;
+    for (struct dirent *file; !found && (file = readdir(directory));)
+        found = strstr(file->d_name, ".cut-") &&
+                fstatat(dirfd(directory), file->d_name, &status, 0) == 0 &&
+                clock_ms_of(status.st_mtim) >= unix_ms;
+    closedir(directory);
+    return found;
+}
+
+/* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
+ * the node has crashed before the first rewrite after a full sync had ended. The next save would
+ * then overwrite an RDB file that may be the only one with the data. */
 static void persistence_keep_newer_dump(void)
 {
     char *path = config_text(CONFIG_DBFILENAME), name[PERSISTENCE_NAME_MAX];
     struct stat status;
     struct error ignored;
     uint64_t keys = 0;
-    if (stat(path, &status) == 0 && clock_ms_of(status.st_mtim) > data_set_current_ms() &&
-        (!data_set_check_rdb(path, false, &keys, &ignored) || keys > data_set_count_keys())) {
+    /* The number of keys precedes each database, so with several, the whole file must be read. */
+    bool whole = config_number(config_is(CONFIG_CLUSTER_ENABLED) ? CONFIG_CLUSTER_DATABASES
+                                                                 : CONFIG_DATABASES) > 1;
+    if (stat(path, &status) == 0 &&
+        (clock_ms_of(status.st_mtim) > data_set_current_ms() ||
+            persistence_was_aof_cut_since(clock_ms_of(status.st_mtim))) &&
+        (!data_set_check_rdb(path, whole, &keys, &ignored) || keys > data_set_count_keys())) {
         persistence_name_copy(name, clock_ms_of(status.st_mtim));
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s is newer, and %s. "
+            "The append-only file was loaded, but may be outdated: %s may be newer, and %s. "
             "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
             "restore --missing with that file",
             path, keys > data_set_count_keys() ? "has more keys" : "slotd can't read it",

@@ -1,4 +1,5 @@
 /* slotd-check-aof and slotd-check-rdb, with files that a server has written. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -70,6 +71,18 @@ Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
     cr_expect_str_eq(copy, removed);
     node_restart(node);
     node_expect(node, "3", "DBSIZE");
+}
+
+Test(check_files, an_rdb_file_with_the_removed_keys_is_kept, CASE_TEST)
+{
+    const char *increment = start_node();
+    node_expect(node, "OK", "MSET a v b v");
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    file_write_text(increment, SET("a") "damage" SET("b"));
+    expect_check(0, "was truncated", "y", "aof --fix " MANIFEST);
+    node_restart(node);
+    cr_expect(node_log_has(node, "That file was kept as"), "%s", node_log(node));
 }
 
 Test(check_files, a_command_that_fails_is_removed_only_at_its_offset)

@@ -104,6 +104,21 @@ Test(last_copy_files, a_newer_dump_is_kept_if_it_cannot_be_read, VARIANT_TEST)
     cr_expect_str_eq(file_read(copy, NULL), unreadable);
 }
 
+Test(last_copy_files, all_databases_of_a_large_newer_dump_are_counted, LONG_TEST)
+{
+    struct node *node = node_start("appendonly yes\nrdbcompression no\n");
+    node_expect(node, "20000001", "SETRANGE large 20000000 x");
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    node_expect(node, "OK", "SELECT 1");
+    node_expect(node, "OK", "SET new 1");
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    time_t later = time(NULL) + 2;
+    cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ later, later }), 0);
+    node_restart(node);
+    cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
+}
+
 /* Both hosts were off for an hour. The first time, the file of the primary is complete. */
 Test(last_copy_files, restarted_replica_saves_a_write_that_its_primary_has_lost)
 {
