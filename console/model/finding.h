@@ -99,9 +99,10 @@ struct finding {
     bool under_way;        /* it is being worked on, and counts only when that has ended */
     enum finding_repair repair;
     struct node_id repair_node; /* of the repair; empty: none */
-    enum setting setting;       /* the directive concerned; SETTING_COUNT: none */
-    char text[400];             /* a sentence without a full stop */
-    char advice[3072];          /* what to do; empty: no action is needed, or none is known */
+    unsigned instance;    /* tells findings apart that have the same row, node, slots and setting */
+    enum setting setting; /* the directive concerned; SETTING_COUNT: none */
+    char text[400];       /* a sentence without a full stop */
+    char advice[3072];    /* what to do; empty: no action is needed, or none is known */
 };
 
 /* Texts by value, for printf. */

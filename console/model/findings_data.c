@@ -28,6 +28,7 @@ static void findings_find_lost_keys(
         struct format at;
         struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s (%s)",
             loss->text, format_day_clock(&at, loss->wall, model->merged_wall));
+        finding->instance = i + 1;
         finding->since = model->merged_at - (model->merged_wall - loss->wall);
         if (loss->severity != MODEL_BAD)
             finding->severity = FINDING_WARNING;

@@ -46,6 +46,7 @@ struct request {
     struct node_id node;
     struct slot_set slots; /* empty: it isn't about slots */
     enum setting setting;
+    unsigned instance;
     int64_t described_at; /* merged_at of the model that the dialog's text is from */
     bool lossy;           /* the user accepts that keys of these slots may be lost */
     bool merges;          /* the user wants their leftovers to be merged */
@@ -57,7 +58,7 @@ static const struct finding *action_find_again(
     for (size_t i = 0; i < model->findings.count; i++) {
         const struct finding *finding = model->findings.items[i];
         if (finding->row == request->row && node_id_equal(&finding->node, &request->node) &&
-            finding->setting == request->setting &&
+            finding->setting == request->setting && finding->instance == request->instance &&
             (finding->slots == NULL || slot_set_overlaps(finding->slots, &request->slots)))
             return finding;
     }
@@ -275,6 +276,7 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     request->row = finding->row;
     request->node = finding->node;
     request->setting = finding->setting;
+    request->instance = finding->instance;
     if (finding->slots != NULL)
         request->slots = *finding->slots;
     bool safe = action_describe_problem(dialog, model, finding);

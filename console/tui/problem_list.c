@@ -33,7 +33,7 @@ static const struct finding *problem_list_at(const void *items, int item)
     return ((const struct problem_list *)items)->findings[item];
 }
 
-/* Computed from the kind, and the node or the first slot. */
+/* Computed from the kind, the node, the first slot, the setting and the instance. */
 static uint64_t problem_list_id(const void *items, int item)
 {
     const struct finding *finding = problem_list_at(items, item);
@@ -41,7 +41,8 @@ static uint64_t problem_list_id(const void *items, int item)
     uint64_t id = list_id_add_text(list_id_add_text(0, finding->row->name), finding->node.text);
     if (finding->slots != NULL && slot_set_next_range(finding->slots, &first, &last))
         id = list_id_add(id, &first, sizeof first);
-    return id;
+    id = list_id_add(id, &finding->setting, sizeof finding->setting);
+    return list_id_add(id, &finding->instance, sizeof finding->instance);
 }
 
 static void problem_list_write_sign(const void *items, int item, struct list_cell *cell)
