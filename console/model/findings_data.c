@@ -12,6 +12,21 @@
 
 enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */
 
+/* The beginning of the advice for a loss that a takeover may still undo; otherwise empty. */
+static struct finding_text findings_name_last_copy(
+    const struct model *model, const struct model_event *loss)
+{
+    struct finding_text text = { "" };
+    int primary = node_id_is_set(&loss->node) ? model_find_id(model, &loss->node) : MODEL_NOBODY;
+    int replica = primary != MODEL_NOBODY ? recovery_find_last_copy(model, primary) : MODEL_NOBODY;
+    if (replica != MODEL_NOBODY)
+        text_print(text.text, sizeof text.text,
+            "replica %s may still have the keys: follow the advice for that node at once. If keys "
+            "are missing afterwards, ",
+            finding_node_name(model, replica).text);
+    return text;
+}
+
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -34,12 +49,13 @@ static void findings_find_lost_keys(
             finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
+            "%s%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
             "append-only and dump.rdb.replaced-* files on the %s. "
             "slotctl restore FILE --missing restores keys from an RDB file; --replace also "
             "restores their values, but undoes later changes. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
-            count > 0 ? "first " : "", first.text, count > 0 ? ". Then " : "",
+            findings_name_last_copy(model, loss).text, count > 0 ? "first " : "", first.text,
+            count > 0 ? ". Then " : "",
             loss->is_of_move ? "nodes of both shards" : "shard's current and former nodes");
     }
     if (model->log.loss_count < MODEL_LOSSES_MAX)

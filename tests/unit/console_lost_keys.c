@@ -43,6 +43,9 @@ Test(console_lost_keys, the_last_copy_on_a_redis_replica_is_reported_at_once)
         "redis_version:7.0.15\r\nmaster_replid:old\r\nmaster_link_down_since_seconds:1");
     merge_at(41000);
     cr_expect_not_null(fake_cluster_finding(model, "last-copy"));
+    merge_at(47000);
+    cr_expect_not_null(
+        strstr(fake_cluster_finding(model, "keys-lost")->advice, "7005 may still have"));
 }
 
 /* Valkey keeps the keys of its last slots until it has synchronized with their new owner. */
