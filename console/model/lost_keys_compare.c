@@ -363,9 +363,16 @@ static bool lost_keys_are_missing(
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
-/* How many keys are missing from the RDB file that a primary has restarted with, if they are many,
- * and the unsaved changes that were seen can explain that; otherwise 0. This is for a file whose
- * age isn't shown by an offset in the history that was seen, as when there are no replicas. */
+/* Whether replication offsets show how the node's data relates to what was last seen. */
+static bool lost_keys_has_comparable_offset(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return lost_keys_shared_offset(seen, node) >= 0 || recovery_count_rolled_back(seen, node) > 0 ||
+           node->figures.second_offset - 1 > seen->offset;
+}
+
+/* How many unsaved keys a primary has lost by restarting from an RDB file without a usable offset.
+ * Returns 0 if only a few keys are missing, or more than its unsaved changes can explain. */
 static int64_t lost_keys_count_unsaved(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -373,8 +380,7 @@ static int64_t lost_keys_count_unsaved(
     bool had_aof = seen->saving == MODEL_SAVES_AOF, has_aof = figures->aof != MODEL_AOF_OFF;
     if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
         (had_aof && has_aof) || figures->loaded_keys <= 0 ||
-        lost_keys_shared_offset(seen, node) >= 0 || recovery_count_rolled_back(seen, node) > 0 ||
-        figures->second_offset - 1 > seen->offset)
+        lost_keys_has_comparable_offset(seen, node))
         return 0;
     int64_t age = lost_keys_age(model, seen);
     int64_t missing =
@@ -453,7 +459,8 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
         fate.lost = seen->keys - lost_keys_count_left(seen, node);
-    fate.lost = MAX(fate.lost, lost_keys_count_unsaved(model, seen, node));
+    int64_t unsaved = lost_keys_count_unsaved(model, seen, node);
+    fate.lost = MAX(fate.lost, unsaved);
     bool awaits_holder = fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder);
     if (awaits_holder && lost_keys_stays_away(model->nodes[fate.holder], node)) {
         awaits_holder = false;

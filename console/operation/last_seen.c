@@ -104,14 +104,14 @@ static bool last_seen_is_current(const struct model *model, int index)
  * primary, or keys that it has skipped would later look like replication lag. */
 static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
 {
-    const struct model_node *node = model->nodes[index],
-                            *owner = lost_keys_find_slot_owner(model, index);
+    const struct model_node *node = model->nodes[index];
     const struct model_figures *figures = &node->figures;
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (last_seen_is_current(model, index) &&
         (primary == MODEL_NOBODY || figures->offset == node->last_seen.offset ||
             last_seen_is_current(model, primary)))
         return false;
+    const struct model_node *owner = lost_keys_find_slot_owner(model, index);
     struct model_last_seen now = lost_keys_summarize(model, index);
     char address[ADDRESS_TEXT_MAX];
     address_format(address, &node->address);

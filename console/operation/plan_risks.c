@@ -229,9 +229,9 @@ static bool plan_risks_can_follow(
 {
     const struct model_node *node = model->nodes[index], *target = model->nodes[to];
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        int holder = capacity_lacks_database(node, target) ? to : move.from;
         if (move.to != to)
             continue;
+        int holder = capacity_lacks_database(node, target) ? to : move.from;
         if (capacity_lacks_database(node, model->nodes[holder]))
             return error_set(why, "%s", capacity_describe(model, index, holder).text);
         /* A node follows only after the keys of its own shard have moved. */

@@ -127,7 +127,7 @@ static void unsaved_keys_are_reported_after_a_backup(void)
     wait_until(20000, node_info_is(node, "repl_backlog_active", "0"));
     cluster_fill(cluster, "{06S}unsaved", MORE_KEYS);
     node_expect(node, "OK", "CONFIG SET appendonly yes");
-    wait_until(20000, node_info_is(node, "aof_rewrite_in_progress", "0"));
+    node_wait_aof_rewrite(node);
     slotctl("-p %d check", node_port(node));
     node_kill(node);
     node_restart(node);
