@@ -133,7 +133,8 @@ static void findings_find_saved_keys(
             continue;
         struct format keys, age;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has kept a file with %s from a full sync %s ago; that file%s may have writes that "
+            "%s saved a file with %s during a full sync %s ago; that file%s may contain writes "
+            "that "
             "the cluster lacks",
             finding_node_name(model, i).text, format_keys(&keys, figures->copy_keys),
             format_duration(&age, figures->copy_age * 1000),

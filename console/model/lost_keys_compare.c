@@ -385,7 +385,7 @@ static int64_t lost_keys_count_unsaved(
     int64_t age = lost_keys_age(model, seen);
     int64_t missing =
         lost_keys_count_missing(seen, node, figures->loaded_keys, age - figures->uptime * 1000);
-    if (had_aof || has_aof) /* only the keys of its base are reported as loaded */
+    if (had_aof || has_aof) /* after an AOF load, loaded_keys counts only the base file */
         missing = MIN(missing, lost_keys_count_missing(seen, node, figures->keys, age));
     return lost_keys_are_many(seen, missing) && missing <= seen->unsaved_changes &&
                    !lost_keys_was_flushed(model)

@@ -270,8 +270,8 @@ bool plan_repair_second_owner(const struct repair *repair)
     }
     struct error why;
     if (plan_repair_has_keys(repair, from) && !plan_risks_check_payloads(model, to, from, &why)) {
-        plan_note(plan, "%s keeps its keys for now: %s. Then run slotctl fix again", finding->name,
-            why.text);
+        plan_note(plan, "the keys stay on %s for now, because %s. Then run slotctl fix again",
+            finding->name, why.text);
         return true;
     }
     struct plan_step *step = plan_repair_add_keys(repair, to, from, finding->slots);

@@ -311,7 +311,7 @@ bool plan_risks_check_payloads(const struct model *model, int to, int from, stru
             return error_set(error,
                 "replica %s (%s) may be unable to read the keys that its primary %s would receive "
                 "from %s (%s%s), and a failover would then lose them. Upgrade or replace that "
-                "replica first, so that it runs the same server as its primary",
+                "replica first, so that it runs the same server software as its primary",
                 finding_node_name(model, n).text, node->figures.version,
                 finding_node_name(model, to).text, finding_node_name(model, from).text,
                 source->figures.version,
@@ -463,7 +463,8 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
-        bool is_empty = move.step->resumed && move.step->keys == 0; /* and gets no new keys */
+        /* A migrating slot accepts no new keys, so it stays empty. */
+        bool is_empty = move.step->resumed && move.step->keys == 0;
         if (!guard_permits(model, &request, error) ||
             !plan_risks_check_leftovers(model, to, NULL, error) ||
             (!move.step->resumed && (!plan_risks_check_followers(plan, model, &move, error) ||

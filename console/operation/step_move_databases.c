@@ -35,10 +35,10 @@ static const char *step_database_advise(const redisReply *reply, const char *err
     if (reply == NULL)
         return "";
     return strstr(error, "out of range") != NULL || strstr(error, "in cluster mode") != NULL
-               ? ". The target and its replicas need a higher cluster-databases, and must all run "
-                 "slotd or all run Valkey 9; before you restart a node, run SAVE and copy its RDB "
-                 "file"
-               : ". MIGRATE needs that command on its target";
+               ? ". Raise cluster-databases on the target and its replicas, which must all run "
+                 "slotd or all run Valkey 9. Before restarting each node, run SAVE and copy its "
+                 "RDB file"
+               : ". MIGRATE requires SELECT to be allowed on the target";
 }
 
 /* Asks the target for the next database in which the source has keys, and finally for database 0. */
@@ -77,7 +77,7 @@ void step_database_begin_slot(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
     const struct model_node *source = step_node_in_model(slot->operation, move->source);
-    /* A slot that is open already should be closed if its own keys allow that. */
+    /* An open slot needs only the databases that it uses: see step_database_confirm. */
     bool is_open = step_current(slot->operation)->resumed;
     unsigned count = source != NULL && !is_open ? source->figures.database_count : 0;
     if (move->may_select) {
@@ -113,9 +113,9 @@ static void step_database_on_confirmed(
         step_move_slot_failed(slot, node, "SELECT", text);
     } else if (replica != MODEL_NOBODY) {
         text_print(text, sizeof text,
-            "its replica %s has no database %u, in which the slot has keys. Restart that replica "
-            "with the same server and cluster-databases as its primary, after moving its data "
-            "files away, so that it copies all keys again",
+            "its replica %s has no database %u, but the slot has keys there. Move the replica's "
+            "data files aside to force a full sync, and restart it with the same server software "
+            "and cluster-databases setting as its primary",
             finding_node_name(operation->options.model, replica).text, slot->database);
         step_move_slot_failed(slot, node, "the import", text);
     } else {

@@ -60,7 +60,7 @@ void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ..
 void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format, ...)
 {
     if (dialog->warning[0] == '\0')
-        dialog->text_top = 0; /* it must not appear out of sight */
+        dialog->text_top = 0; /* scroll up, so that a new warning is visible */
     va_list args;
     va_start(args, format);
     vsnprintf(dialog->warning, sizeof dialog->warning, format, args);

@@ -20,7 +20,7 @@ void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ..
 void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void choice_dialog_clear_text(struct choice_dialog *dialog); /* the paragraphs and the warning */
-/* Is called before each redraw with the context of choice_dialog_open, and may change the text. */
+/* Called before each redraw with the context of choice_dialog_open, and may change the text. */
 typedef void choice_dialog_update(
     const struct tui *tui, struct choice_dialog *dialog, void *context);
 void choice_dialog_set_update(struct choice_dialog *dialog, choice_dialog_update *update);

@@ -360,10 +360,12 @@ static void persistence_keep_newer_dump(void)
         persistence_name_copy(name, clock_ms_of(status.st_mtim));
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s may be newer, and %s. "
+            "The append-only file was loaded, but may be outdated: %s %s. "
             "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
             "restore --missing with that file",
-            path, keys > data_set_count_keys() ? "has more keys" : "slotd can't read it",
+            path,
+            keys > data_set_count_keys() ? "has more keys"
+                                         : "could be newer, and slotd can't read it",
             is_kept ? "That file was kept as"
                     : "Copy it before the next save; it could not be kept as",
             name);
@@ -428,7 +430,8 @@ bool persistence_load(bool is_replica, struct error *error)
         data_set_set_synced_offset(0); /* there is no shard whose data it might lack */
     data_set_note_start();
     rdb_save_data_loaded();
-    if (has_aof && !is_foreign && !persistence_has_dump()) /* a dump may have other data */
+    /* An existing RDB file may have data that the AOF lacks, so this must not trigger a save. */
+    if (has_aof && !is_foreign && !persistence_has_dump())
         rdb_save_mark_unsaved();
     return ok;
 }
