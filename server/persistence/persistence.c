@@ -4,12 +4,12 @@
  * and keeps up. This file also decides which files are read, and when; data_set.c reads them. */
 #include "server/persistence/persistence.h"
 
-#include "common/number.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/file_shard.h"
+#include "server/persistence/rdb_copy.h"
 #include "server/persistence/rdb_save.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
@@ -23,24 +23,17 @@
 #include "server/sys/memory_usage.h"
 #include "server/sys/periodic.h"
 
-#include "common/crc64.h"
 #include "common/memory.h"
-#include "common/text.h"
-#include <dirent.h>
 #include <errno.h>
-#include <glob.h>
 #include <limits.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
     /* the AOF may be this far behind the journal before writes must wait */
     BEHIND_BYTES = 64 * 1024 * 1024,
     CAUGHT_UP_BYTES = 16 * 1024 * 1024,
-    NEWEST_COPIES = 3, /* of replaced data that are kept */
 };
 
 /* Set by persistence_open, constant afterwards. */
@@ -196,108 +189,13 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 
 /* ---- Loading ---- */
 
-/* What the names of the copies begin with; the caller frees it. A dbfilename that leaves no room
- * for the rest is shortened. Its checksum then keeps apart the copies of nodes that share a
- * directory. */
-static char *persistence_copy_prefix(void)
-{
-    enum {
-        PREFIX_MAX = NAME_MAX - (sizeof ".replaced-1700000000000" RDB_FILE_SUFFIX - 1),
-        CHECKSUM_LEN = sizeof "-0123456789abcdef" - 1,
-    };
-    char *path = config_text(CONFIG_DBFILENAME), start[PREFIX_MAX - CHECKSUM_LEN + 1];
-    size_t len = strlen(path);
-    if (len > PREFIX_MAX) {
-        text_print(start, sizeof start, "%s", path);
-        snprintf(path, len + 1, "%s-%016llx", start, (unsigned long long)crc64(0, path, len));
-    }
-    return path;
-}
-
-static void persistence_name_copy(char name[PERSISTENCE_NAME_MAX], int64_t unix_ms)
-{
-    char *prefix = persistence_copy_prefix();
-    snprintf(name, PERSISTENCE_NAME_MAX, "%s.replaced-%lld", prefix, (long long)unix_ms);
-    free(prefix);
-}
-
-/* The files of persistence_save_copy whose names end with this glob pattern, oldest first. The
- * caller frees them with globfree. */
-static glob_t persistence_find_copies(const char *end)
-{
-    struct buffer pattern = { 0 };
-    glob_t copies = { 0 };
-    char *prefix = persistence_copy_prefix();
-    for (const char *at = prefix; *at; at++)
-        buffer_printf(&pattern, "\\%c", *at);
-    buffer_printf(&pattern, ".replaced-%s", end);
-    buffer_terminate(&pattern);
-    glob(pattern.data, 0, NULL, &copies);
-    buffer_free(&pattern);
-    free(prefix);
-    return copies;
-}
-
-/* The name is the last in the order of all copies, even if the clock has been set back, or the
- * previous copy is from the same millisecond. */
-static void persistence_name_new_copy(char name[PERSISTENCE_NAME_MAX])
-{
-    glob_t copies = persistence_find_copies("*[0-9]");
-    int64_t unix_ms = clock_unix_ms(), taken;
-    for (size_t i = 0; i < copies.gl_pathc; i++)
-        if (number_parse(bytes_of(strrchr(copies.gl_pathv[i], '-') + 1), &taken) &&
-            taken >= unix_ms && taken < INT64_MAX)
-            unix_ms = taken + 1;
-    globfree(&copies);
-    persistence_name_copy(name, unix_ms);
-}
-
-static off_t persistence_file_size(const char *path)
-{
-    struct stat status;
-    return stat(path, &status) == 0 ? status.st_size : 0;
-}
-
-static size_t persistence_find_largest(const glob_t *files)
-{
-    size_t largest = 0;
-    for (size_t i = 1; i < files->gl_pathc; i++)
-        if (persistence_file_size(files->gl_pathv[i]) >
-            persistence_file_size(files->gl_pathv[largest]))
-            largest = i;
-    return largest;
-}
-
-/* If a primary keeps crashing, the newest copies are nearly empty. So a copy that is more than twice
- * as large as every newer one stays, too. The sizes of such copies form a geometric series. */
-static void persistence_remove_old_copies(const char *newest)
-{
-    glob_t copies = persistence_find_copies("*[0-9]");
-    size_t largest = persistence_find_largest(&copies);
-    off_t newer = 0; /* the size of the largest newer copy that stays */
-    for (size_t i = copies.gl_pathc; i-- > 1;) {
-        const char *name = copies.gl_pathv[i];
-        off_t size = persistence_file_size(name);
-        if (i + NEWEST_COPIES >= copies.gl_pathc || i == largest || size / 2 > newer ||
-            strcmp(name, newest) == 0)
-            newer = size > newer ? size : newer;
-        else if (unlink(name) == 0)
-            log_write(
-                LOG_WARNING, "Deleted %s: there are at least %d newer copies", name, NEWEST_COPIES);
-    }
-    globfree(&copies);
-}
-
 /* The file left by a killed save may be large, and the disk may be full. */
 static void persistence_remove_rests(void)
 {
     char *path = config_text(CONFIG_DBFILENAME);
     rdb_file_remove_rest(path);
     rdb_file_remove_rest(aof_rewrite_path(aof));
-    glob_t copies = persistence_find_copies("*[0-9]" RDB_FILE_SUFFIX);
-    for (size_t i = 0; i < copies.gl_pathc; i++)
-        unlink(copies.gl_pathv[i]);
-    globfree(&copies);
+    rdb_copy_remove_rests();
     free(path);
 }
 
@@ -312,67 +210,6 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
         log_write(LOG_WARNING, "Terminating server after rdb file reading failure.");
     free(path);
     return ok;
-}
-
-bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX])
-{
-    persistence_name_new_copy(name);
-    if (rename(path, name) != 0)
-        return false;
-    persistence_remove_old_copies(name);
-    return true;
-}
-
-/* Whether the end of an append-only file has been cut off since then: see aof_files_cut. */
-static bool persistence_was_aof_cut_since(int64_t unix_ms)
-{
-    char *path = config_text(CONFIG_APPENDDIRNAME);
-    DIR *directory = opendir(path);
-    free(path);
-    if (!directory)
-        return false;
-    bool found = false;
-    struct stat status;
-    for (struct dirent *file; !found && (file = readdir(directory));)
-        found = strstr(file->d_name, ".cut-") &&
-                fstatat(dirfd(directory), file->d_name, &status, 0) == 0 &&
-                clock_ms_of(status.st_mtim) >= unix_ms;
-    closedir(directory);
-    return found;
-}
-
-/* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
- * the node has crashed before the first rewrite after a full sync had ended. The next save would
- * then overwrite an RDB file that may be the only one with the data. */
-static void persistence_keep_newer_dump(void)
-{
-    char *path = config_text(CONFIG_DBFILENAME), name[PERSISTENCE_NAME_MAX];
-    struct stat status;
-    struct error ignored;
-    uint64_t keys = 0;
-    /* The number of keys precedes each database, so with several, the whole file must be read. */
-    bool whole = config_number(config_is(CONFIG_CLUSTER_ENABLED) ? CONFIG_CLUSTER_DATABASES
-                                                                 : CONFIG_DATABASES) > 1;
-    if (stat(path, &status) == 0 &&
-        (clock_ms_of(status.st_mtim) > data_set_current_ms() ||
-            persistence_was_aof_cut_since(clock_ms_of(status.st_mtim))) &&
-        (!data_set_check_rdb(path, whole, &keys, &ignored) || keys > data_set_count_keys())) {
-        persistence_name_copy(name, clock_ms_of(status.st_mtim));
-        bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
-        log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s %s. "
-            "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
-            "restore --missing with that file",
-            path,
-            keys > data_set_count_keys() ? "has more keys"
-                                         : "could be newer, and slotd can't read it",
-            is_kept ? "That file was kept as"
-                    : "Copy it before the next save; it could not be kept as",
-            name);
-        if (is_kept)
-            persistence_remove_old_copies(name);
-    }
-    free(path);
 }
 
 static bool persistence_has_dump(void)
@@ -408,7 +245,7 @@ bool persistence_load(bool is_replica, struct error *error)
     if (ok && !has_aof)
         ok = persistence_load_dump(is_replica, &has_dump, error);
     else if (ok)
-        persistence_keep_newer_dump();
+        rdb_copy_keep_newer_dump();
     if (!ok)
         persistence_log_recovery();
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
@@ -467,42 +304,6 @@ bool persistence_load_rdb(const char *path, struct error *error)
     condition_set(CONDITION_LOADING, false);
     persistence_end_reload();
     return ok;
-}
-
-/* A copy that is being written; `mutex` guards the rest. */
-struct copy {
-    pthread_mutex_t mutex;
-    pthread_cond_t ended;
-    bool done, ok;
-    struct error *error;
-};
-
-static void persistence_copy_ended(void *context, const struct error *error)
-{
-    struct copy *copy = context;
-    pthread_mutex_lock(&copy->mutex);
-    copy->done = true;
-    copy->ok = error == NULL;
-    if (error)
-        *copy->error = *error;
-    pthread_cond_signal(&copy->ended);
-    pthread_mutex_unlock(&copy->mutex);
-}
-
-bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)
-{
-    struct copy copy = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, .error = error };
-    persistence_name_new_copy(name);
-    snapshotter_request(
-        snapshotter, snapshot_file_create(&(struct snapshot_file_options){
-                         .path = name, .done = persistence_copy_ended, .context = &copy }));
-    pthread_mutex_lock(&copy.mutex);
-    while (!copy.done)
-        pthread_cond_wait(&copy.ended, &copy.mutex);
-    pthread_mutex_unlock(&copy.mutex);
-    if (copy.ok)
-        persistence_remove_old_copies(name);
-    return copy.ok;
 }
 
 bool persistence_reload_rdb(bool flush, bool merge, struct error *error)

@@ -9,8 +9,6 @@
 #include "server/snapshot/snapshot.h"
 #include "server/store/store.h"
 
-enum { PERSISTENCE_NAME_MAX = 512 };
-
 /* Before any thread runs. stream_database returns the database that the replication stream is in
  * (for a snapshot's header), or -1 on a primary; it is called while all turns are stopped. */
 bool persistence_open(struct store *store, struct journal *journal, int (*stream_database)(void),
@@ -27,12 +25,6 @@ bool persistence_load(bool is_replica, struct error *error);
  * CONDITION_LOADING meanwhile. False: the store is empty. Blocks; must not be called within a
  * turn. */
 bool persistence_load_rdb(const char *path, struct error *error);
-/* Writes the data set to a new RDB file beside the usual one, and its name to `name`. Blocks; must
- * not be called within a turn. Of these copies, the oldest and the three newest are kept. */
-bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error);
-/* Renames an RDB file to the name of such a copy. False: there is no such file, or that has
- * failed. */
-bool persistence_adopt_copy(const char *path, char name[PERSISTENCE_NAME_MAX]);
 /* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is already being
  * replaced. A full sync waits until the reload has ended before it replaces the data. Any
  * thread. */

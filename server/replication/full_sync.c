@@ -11,9 +11,10 @@
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
+#include "server/persistence/origin.h"
 #include "server/persistence/persistence.h"
+#include "server/persistence/rdb_copy.h"
 #include "server/persistence/rdb_save.h"
-#include "server/replication/origin.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
@@ -244,7 +245,7 @@ static void full_sync_keep_file(void)
 /* The last copy with keys that this process has saved. */
 static struct {
     pthread_mutex_t mutex; /* guards the rest */
-    char file[PERSISTENCE_NAME_MAX];
+    char file[RDB_COPY_NAME_MAX];
     uint64_t keys; /* 0: there is none */
     struct journal_history history;
     int64_t offset;
@@ -267,10 +268,10 @@ static void full_sync_note_copy(const char *name, uint64_t keys, const char *id,
 
 static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, struct error *error)
 {
-    char name[PERSISTENCE_NAME_MAX];
+    char name[RDB_COPY_NAME_MAX];
     uint64_t own = data_set_count_keys();
     struct journal_history history = journal_history(journal);
-    if (!persistence_save_copy(name, error))
+    if (!rdb_copy_save(persistence_snapshotter(), name, error))
         return false;
     log_write(LOG_WARNING,
         "The primary has %llu keys, but may lack data that this replica has. The %llu keys and the "
@@ -301,13 +302,13 @@ static void full_sync_report_unloaded(void)
  * primary still has all its writes. */
 static void full_sync_retire_unloaded(const struct stream_position *position)
 {
-    char name[PERSISTENCE_NAME_MAX];
+    char name[RDB_COPY_NAME_MAX];
     struct origin origin;
     if (access(unloaded_path, F_OK) != 0)
         return;
     origin_read(unloaded_path, &origin);
     bool is_needed = strcmp(origin.id, position->id) != 0 || origin.offset > position->offset;
-    if (is_needed && !persistence_adopt_copy(unloaded_path, name))
+    if (is_needed && !rdb_copy_adopt(unloaded_path, name))
         return;
     if (is_needed)
         log_write(LOG_WARNING,

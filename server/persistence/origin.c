@@ -1,4 +1,4 @@
-#include "server/replication/origin.h"
+#include "server/persistence/origin.h"
 
 #include "common/node_id.h"
 #include "common/number.h"

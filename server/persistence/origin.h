@@ -1,7 +1,7 @@
 /* The position in the replication stream at which an RDB file was made. With it a replica that
  * restarts need not ask for a full sync. */
-#ifndef SERVER_REPLICATION_ORIGIN_H
-#define SERVER_REPLICATION_ORIGIN_H
+#ifndef SERVER_PERSISTENCE_ORIGIN_H
+#define SERVER_PERSISTENCE_ORIGIN_H
 
 #include "server/journal/journal.h"
 

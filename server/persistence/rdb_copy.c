@@ -1,0 +1,220 @@
+/* A copy is named DBFILENAME.replaced-TIME, with a Unix time in milliseconds, so the order of the
+ * names is that of their age. */
+#include "server/persistence/rdb_copy.h"
+
+#include "common/crc64.h"
+#include "common/number.h"
+#include "common/text.h"
+#include "server/config/config.h"
+#include "server/persistence/data_set.h"
+#include "server/snapshot/rdb_file.h"
+#include "server/snapshot/snapshot_file.h"
+#include "server/sys/clock.h"
+#include "server/sys/log.h"
+#include <dirent.h>
+#include <errno.h>
+#include <glob.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { NEWEST_COPIES = 3 }; /* that are kept */
+
+/* What the names of the copies begin with; the caller frees it. A dbfilename that leaves no room
+ * for the rest is shortened. Its checksum then keeps apart the copies of nodes that share a
+ * directory. */
+static char *rdb_copy_prefix(void)
+{
+    enum {
+        PREFIX_MAX = NAME_MAX - (sizeof ".replaced-1700000000000" RDB_FILE_SUFFIX - 1),
+        CHECKSUM_LEN = sizeof "-0123456789abcdef" - 1,
+    };
+    char *path = config_text(CONFIG_DBFILENAME), start[PREFIX_MAX - CHECKSUM_LEN + 1];
+    size_t len = strlen(path);
+    if (len > PREFIX_MAX) {
+        text_print(start, sizeof start, "%s", path);
+        snprintf(path, len + 1, "%s-%016llx", start, (unsigned long long)crc64(0, path, len));
+    }
+    return path;
+}
+
+static void rdb_copy_name(char name[RDB_COPY_NAME_MAX], int64_t unix_ms)
+{
+    char *prefix = rdb_copy_prefix();
+    snprintf(name, RDB_COPY_NAME_MAX, "%s.replaced-%lld", prefix, (long long)unix_ms);
+    free(prefix);
+}
+
+/* The files of rdb_copy_save whose names end with this glob pattern, oldest first. The
+ * caller frees them with globfree. */
+static glob_t rdb_copy_find_all(const char *end)
+{
+    struct buffer pattern = { 0 };
+    glob_t copies = { 0 };
+    char *prefix = rdb_copy_prefix();
+    for (const char *at = prefix; *at; at++)
+        buffer_printf(&pattern, "\\%c", *at);
+    buffer_printf(&pattern, ".replaced-%s", end);
+    buffer_terminate(&pattern);
+    glob(pattern.data, 0, NULL, &copies);
+    buffer_free(&pattern);
+    free(prefix);
+    return copies;
+}
+
+/* The name is the last in the order of all copies, even if the clock has been set back, or the
+ * previous copy is from the same millisecond. */
+static void rdb_copy_name_new(char name[RDB_COPY_NAME_MAX])
+{
+    glob_t copies = rdb_copy_find_all("*[0-9]");
+    int64_t unix_ms = clock_unix_ms(), taken;
+    for (size_t i = 0; i < copies.gl_pathc; i++)
+        if (number_parse(bytes_of(strrchr(copies.gl_pathv[i], '-') + 1), &taken) &&
+            taken >= unix_ms && taken < INT64_MAX)
+            unix_ms = taken + 1;
+    globfree(&copies);
+    rdb_copy_name(name, unix_ms);
+}
+
+static off_t rdb_copy_file_size(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 ? status.st_size : 0;
+}
+
+static size_t rdb_copy_find_largest(const glob_t *files)
+{
+    size_t largest = 0;
+    for (size_t i = 1; i < files->gl_pathc; i++)
+        if (rdb_copy_file_size(files->gl_pathv[i]) > rdb_copy_file_size(files->gl_pathv[largest]))
+            largest = i;
+    return largest;
+}
+
+/* If a primary keeps crashing, the newest copies are nearly empty. So a copy that is more than twice
+ * as large as every newer one stays, too. The sizes of such copies form a geometric series. */
+static void rdb_copy_remove_old(const char *newest)
+{
+    glob_t copies = rdb_copy_find_all("*[0-9]");
+    size_t largest = rdb_copy_find_largest(&copies);
+    off_t newer = 0; /* the size of the largest newer copy that stays */
+    for (size_t i = copies.gl_pathc; i-- > 1;) {
+        const char *name = copies.gl_pathv[i];
+        off_t size = rdb_copy_file_size(name);
+        if (i + NEWEST_COPIES >= copies.gl_pathc || i == largest || size / 2 > newer ||
+            strcmp(name, newest) == 0)
+            newer = size > newer ? size : newer;
+        else if (unlink(name) == 0)
+            log_write(
+                LOG_WARNING, "Deleted %s: there are at least %d newer copies", name, NEWEST_COPIES);
+    }
+    globfree(&copies);
+}
+
+void rdb_copy_remove_rests(void)
+{
+    glob_t copies = rdb_copy_find_all("*[0-9]" RDB_FILE_SUFFIX);
+    for (size_t i = 0; i < copies.gl_pathc; i++)
+        unlink(copies.gl_pathv[i]);
+    globfree(&copies);
+}
+
+/* A copy that is being written; `mutex` guards the rest. */
+struct copy {
+    pthread_mutex_t mutex;
+    pthread_cond_t ended;
+    bool done, ok;
+    struct error *error;
+};
+
+static void rdb_copy_ended(void *context, const struct error *error)
+{
+    struct copy *copy = context;
+    pthread_mutex_lock(&copy->mutex);
+    copy->done = true;
+    copy->ok = error == NULL;
+    if (error)
+        *copy->error = *error;
+    pthread_cond_signal(&copy->ended);
+    pthread_mutex_unlock(&copy->mutex);
+}
+
+bool rdb_copy_save(
+    struct snapshotter *snapshotter, char name[RDB_COPY_NAME_MAX], struct error *error)
+{
+    struct copy copy = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, .error = error };
+    rdb_copy_name_new(name);
+    snapshotter_request(snapshotter, snapshot_file_create(&(struct snapshot_file_options){
+                                         .path = name, .done = rdb_copy_ended, .context = &copy }));
+    pthread_mutex_lock(&copy.mutex);
+    while (!copy.done)
+        pthread_cond_wait(&copy.ended, &copy.mutex);
+    pthread_mutex_unlock(&copy.mutex);
+    if (copy.ok)
+        rdb_copy_remove_old(name);
+    return copy.ok;
+}
+
+bool rdb_copy_adopt(const char *path, char name[RDB_COPY_NAME_MAX])
+{
+    rdb_copy_name_new(name);
+    if (rename(path, name) != 0)
+        return false;
+    rdb_copy_remove_old(name);
+    return true;
+}
+
+/* Whether the end of an append-only file has been cut off since then: see aof_files_cut. */
+static bool rdb_copy_was_aof_cut_since(int64_t unix_ms)
+{
+    char *path = config_text(CONFIG_APPENDDIRNAME);
+    DIR *directory = opendir(path);
+    free(path);
+    if (!directory)
+        return false;
+    bool found = false;
+    struct stat status;
+    for (struct dirent *file; !found && (file = readdir(directory));)
+        found = strstr(file->d_name, ".cut-") &&
+                fstatat(dirfd(directory), file->d_name, &status, 0) == 0 &&
+                clock_ms_of(status.st_mtim) >= unix_ms;
+    closedir(directory);
+    return found;
+}
+
+/* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
+ * the node has crashed before the first rewrite after a full sync had ended. The next save would
+ * then overwrite an RDB file that may be the only one with the data. */
+void rdb_copy_keep_newer_dump(void)
+{
+    char *path = config_text(CONFIG_DBFILENAME), name[RDB_COPY_NAME_MAX];
+    struct stat status;
+    struct error ignored;
+    uint64_t keys = 0;
+    /* The number of keys precedes each database, so with several, the whole file must be read. */
+    bool whole = config_number(config_is(CONFIG_CLUSTER_ENABLED) ? CONFIG_CLUSTER_DATABASES
+                                                                 : CONFIG_DATABASES) > 1;
+    if (stat(path, &status) == 0 &&
+        (clock_ms_of(status.st_mtim) > data_set_current_ms() ||
+            rdb_copy_was_aof_cut_since(clock_ms_of(status.st_mtim))) &&
+        (!data_set_check_rdb(path, whole, &keys, &ignored) || keys > data_set_count_keys())) {
+        rdb_copy_name(name, clock_ms_of(status.st_mtim));
+        bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
+        log_write(LOG_WARNING,
+            "The append-only file was loaded, but may be outdated: %s %s. "
+            "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
+            "restore --missing with that file",
+            path,
+            keys > data_set_count_keys() ? "has more keys"
+                                         : "could be newer, and slotd can't read it",
+            is_kept ? "That file was kept as"
+                    : "Copy it before the next save; it could not be kept as",
+            name);
+        if (is_kept)
+            rdb_copy_remove_old(name);
+    }
+    free(path);
+}

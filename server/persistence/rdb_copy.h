@@ -1,0 +1,23 @@
+/* RDB files with data that would otherwise be lost: see server/durability.md. They are in the working
+ * directory, and each new one may cause an old one to be deleted. All functions block, and must be
+ * called outside of turns by one thread at a time. */
+#ifndef SERVER_PERSISTENCE_RDB_COPY_H
+#define SERVER_PERSISTENCE_RDB_COPY_H
+
+#include "server/snapshot/snapshot.h"
+
+enum { RDB_COPY_NAME_MAX = 512 };
+
+/* Saves the data set as a new copy, and writes the file name to `name`. */
+bool rdb_copy_save(
+    struct snapshotter *snapshotter, char name[RDB_COPY_NAME_MAX], struct error *error);
+/* Renames an RDB file to the name of a new copy. False: there is no such file, or that has
+ * failed. */
+bool rdb_copy_adopt(const char *path, char name[RDB_COPY_NAME_MAX]);
+/* After the append-only file has been loaded: keeps the node's RDB file as a copy if it may have
+ * writes that are missing, and logs that. */
+void rdb_copy_keep_newer_dump(void);
+/* Deletes the temporary files of copies that a crash has interrupted. */
+void rdb_copy_remove_rests(void);
+
+#endif
