@@ -251,6 +251,11 @@ uint64_t data_set_count_keys(void)
     return keys;
 }
 
+unsigned data_set_count_databases(void)
+{
+    return store_databases(store);
+}
+
 /* Whether there are keys in slots that no other shard has. */
 static bool data_set_has_own_keys(const struct cluster_view *view)
 {

@@ -110,7 +110,8 @@ enum { DATA_SET_PROVISIONAL_MS = 2 * DATA_SET_EMPTY_YOUNG_S * 1000 };
  * connected to its primary. now_ms: monotonic. */
 void data_set_note_use(bool in_use, int64_t now_ms);
 
-uint64_t data_set_count_keys(void); /* in all databases; any thread */
+uint64_t data_set_count_keys(void);      /* in all databases; any thread */
+unsigned data_set_count_databases(void); /* including empty ones; any thread */
 
 /* Deletes all keys and functions without writing to the journal. Large values are freed in the
  * background. */

@@ -19,6 +19,8 @@ static void origin_take_field(struct origin *origin, struct bytes name, struct b
         origin->database = (int)number;
     else if (bytes_is(name, "slotd-repl"))
         origin->is_from_slotd = true;
+    else if (bytes_is(name, "slotd-aof"))
+        origin->aof = bytes_is(value, "on") ? ORIGIN_AOF_ON : ORIGIN_AOF_OFF;
 }
 
 bool origin_read(const char *path, struct origin *origin)

@@ -5,12 +5,16 @@
 
 #include "server/journal/journal.h"
 
+/* Whether the node that wrote the file had a complete append-only file. Only slotd records that. */
+enum origin_aof { ORIGIN_AOF_UNKNOWN, ORIGIN_AOF_OFF, ORIGIN_AOF_ON };
+
 struct origin {
     char id[JOURNAL_ID_LEN + 1]; /* replication ID; empty: the file has none */
     int64_t offset;
     int database; /* that is selected in the stream there; -1: the position can't be used */
     /* Otherwise, the server that wrote it may have skipped JSON commands before this position. */
     bool is_from_slotd;
+    enum origin_aof aof;
 };
 
 /* Reads the auxiliary fields at the start of the file. False: there is no such file, or it is not

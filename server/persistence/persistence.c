@@ -455,6 +455,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_id = journal_backlog(journal).active ? history.id : NULL;
     preamble->repl_offset = journal_offset(journal);
     preamble->keeps_offset = preamble->repl_offset > 0 && !(condition_all() & CONDITION_REPLICA);
+    preamble->aof = aof_synced_offset(aof) >= 0 ? "on" : "off";
     preamble->contact_ms = data_set_contact_ms();
     preamble->flushed_ms = persistence_find_flushed_ms();
     preamble->repl_database = stream_database();

@@ -7,6 +7,7 @@
 #include "common/text.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
+#include "server/persistence/origin.h"
 #include "server/snapshot/rdb_file.h"
 #include "server/snapshot/snapshot_file.h"
 #include "server/sys/clock.h"
@@ -185,6 +186,39 @@ static bool rdb_copy_was_aof_cut_since(int64_t unix_ms)
     return found;
 }
 
+/* Whether the RDB file was made at a later offset than the end of the append-only file. Offsets of
+ * two different streams prove nothing, unless the file is also the more recent one. */
+static bool rdb_copy_is_ahead(const struct origin *origin, bool may_be_newer)
+{
+    struct data_set_stream stream = data_set_aof_stream();
+    bool is_counted = stream.id[0] != '\0' || origin->aof != ORIGIN_AOF_UNKNOWN;
+    bool is_same_stream = stream.id[0] != '\0' && strcmp(stream.id, origin->id) == 0;
+    return is_counted && data_set_aof_offset() >= 0 && origin->offset > data_set_aof_offset() &&
+           (may_be_newer || is_same_stream);
+}
+
+/* Why the RDB file may have writes that the append-only file lacks; NULL: there is no sign of that.
+ * The file's time alone is no such sign, because a shutdown saves it last. */
+static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
+{
+    bool is_newer = modified_ms > data_set_current_ms();
+    bool may_be_newer = is_newer || rdb_copy_was_aof_cut_since(modified_ms);
+    struct origin origin;
+    struct error ignored;
+    uint64_t keys = 0;
+    origin_read(path, &origin);
+    if (is_newer && origin.aof == ORIGIN_AOF_OFF)
+        return "was saved later, while the append-only file was disabled or incomplete";
+    if (rdb_copy_is_ahead(&origin, may_be_newer))
+        return "has a higher replication offset";
+    if (!may_be_newer)
+        return NULL;
+    /* The number of keys precedes each database, so with several, the whole file must be read. */
+    if (!data_set_check_rdb(path, data_set_count_databases() > 1, &keys, &ignored))
+        return "could be newer, and slotd can't read it";
+    return keys > data_set_count_keys() ? "has more keys" : NULL;
+}
+
 /* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
  * the node has crashed before the first rewrite after a full sync had ended. The next save would
  * then overwrite an RDB file that may be the only one with the data. */
@@ -192,24 +226,16 @@ void rdb_copy_keep_newer_dump(void)
 {
     char *path = config_text(CONFIG_DBFILENAME), name[RDB_COPY_NAME_MAX];
     struct stat status;
-    struct error ignored;
-    uint64_t keys = 0;
-    /* The number of keys precedes each database, so with several, the whole file must be read. */
-    bool whole = config_number(config_is(CONFIG_CLUSTER_ENABLED) ? CONFIG_CLUSTER_DATABASES
-                                                                 : CONFIG_DATABASES) > 1;
-    if (stat(path, &status) == 0 &&
-        (clock_ms_of(status.st_mtim) > data_set_current_ms() ||
-            rdb_copy_was_aof_cut_since(clock_ms_of(status.st_mtim))) &&
-        (!data_set_check_rdb(path, whole, &keys, &ignored) || keys > data_set_count_keys())) {
+    const char *reason =
+        stat(path, &status) == 0 ? rdb_copy_find_reason(path, clock_ms_of(status.st_mtim)) : NULL;
+    if (reason) {
         rdb_copy_name(name, clock_ms_of(status.st_mtim));
         bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s %s. "
-            "%s %s. If keys are missing that were not deleted on purpose, use slotctl "
-            "restore --missing with that file",
-            path,
-            keys > data_set_count_keys() ? "has more keys"
-                                         : "could be newer, and slotd can't read it",
+            "The append-only file was loaded, but may be outdated: %s %s. %s %s. If keys are "
+            "missing that were not deleted on purpose, use slotctl restore --missing with that "
+            "file; --replace also restores the values of the other keys",
+            path, reason,
             is_kept ? "That file was kept as"
                     : "Copy it before the next save; it could not be kept as",
             name);

@@ -223,6 +223,8 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
         rdb_write_aux(writer, "slotd-origin", bytes_of(preamble->origin));
     if (preamble->migrations.len > 0)
         rdb_write_aux(writer, "slotd-migrations", preamble->migrations);
+    if (preamble->aof)
+        rdb_write_aux(writer, "slotd-aof", bytes_of(preamble->aof));
     rdb_write_aux_number(writer, "aof-base", preamble->aof_base);
     for (size_t i = 0; i < preamble->function_count; i++) {
         rdb_write_byte(writer, RDB_OPCODE_FUNCTION);

@@ -76,7 +76,9 @@ struct rdb_preamble {
     const char *provisional; /* field slotd-provisional (persistence/data_set.h); NULL: none */
     const char *origin;      /* field slotd-origin (the same header); NULL: none */
     struct bytes migrations; /* field slotd-migrations (migration/job_record.h); empty: none */
-    bool aof_base;           /* the file is the base of an AOF */
+    /* Field slotd-aof: "on" if the append-only file has this data, too, or "off". NULL: none. */
+    const char *aof;
+    bool aof_base;                 /* the file is the base of an AOF */
     const struct bytes *functions; /* the code of libraries */
     size_t function_count;
 };

@@ -86,6 +86,29 @@ Test(last_copy_files, a_dump_is_kept_if_the_append_only_file_is_outdated)
     }
 }
 
+/* The number of keys never changes, so it shows nothing. */
+Test(last_copy_files, a_dump_with_newer_values_is_kept, VARIANT_TEST)
+{
+    for (int is_disabled = 0; is_disabled < 2; is_disabled++) {
+        struct node *node = node_start("appendonly yes\nappendfsync always\nsave 3600 1\n");
+        node_expect(node, "OK", "SET key old");
+        node_stop(node);
+        long size = file_size(node_path(node, increment));
+        node_add_config(node, "appendonly %s\n", is_disabled ? "no" : "yes");
+        node_restart(node);
+        node_expect(node, "OK", "SET key new");
+        node_stop(node);
+        cr_expect_eq(count_copies(node), 0, "%s", node_log(node));
+        file_truncate(node_path(node, increment), size); /* as by a power failure */
+        time_t later = time(NULL) + 2;
+        cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ later, later }), 0);
+        node_add_config(node, "appendonly yes\n");
+        node_restart(node);
+        node_expect(node, "old", "GET key");
+        cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
+    }
+}
+
 /* A newer server may have written it. */
 Test(last_copy_files, a_newer_dump_is_kept_if_it_cannot_be_read, VARIANT_TEST)
 {
