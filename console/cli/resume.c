@@ -92,13 +92,14 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
     if (entries->error.text[0] != '\0')
         return cli_fail(cli, CLI_PROBLEM, "%s", entries->error.text);
     json_t *list = json_array();
+    struct error why;
     bool any_back = false;
     for (size_t i = 0; i < entries->count; i++) {
         resume_print_entry(cli, &entries->items[i]);
-        if (!operation_about_can_undo(entries->items[i].about, cli->model))
-            cli_print(cli, "     it can't be undone\n");
+        if (!operation_about_can_undo(entries->items[i].about, cli->model, &why))
+            cli_print(cli, "     it can't be undone: %s\n", why.text);
         else
-            any_back = true;
+            any_back = cli->model != NULL; /* --all can't tell */
         json_array_append_new(list, resume_entry_to_json(&entries->items[i]));
     }
     cli_set(cli, "operations", list);
@@ -289,6 +290,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             "command yourself with a node of the intended shard; slotctl resume %u --forget "
             "removes the operation from the list",
             back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);
+    else if (back && !operation_about_can_undo(entry->about, cli->model, &error))
+        code = cli_fail(cli, CLI_PROBLEM, "this operation can't be undone: %s", error.text);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
         code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
     else if (!interrupted_check_targets(entry, cli->model, &error) ||

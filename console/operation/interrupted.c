@@ -376,7 +376,7 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out)
             client_command(model_poll_client(model), interrupted_entry(model)).text, last->number,
             format_moment(&moment, json_integer_value(json_object_get(last->state, "changed")),
                 client_wall_clock()),
-            operation_about_can_undo(last->about, model) ? " (--back undoes it)" : "",
+            operation_about_can_undo(last->about, model, NULL) ? " (--back undoes it)" : "",
             json_string_value(json_object_get(last->about, "summary")));
     }
     operation_file_free_all(&entries);

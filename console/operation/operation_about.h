@@ -71,8 +71,9 @@ int operation_about_find_refilled(const json_t *about, const struct model *model
  * are no longer in the cluster. */
 void operation_about_add_arriving(
     const json_t *about, const struct model *model, int primary, struct slot_set *slots);
-/* Whether there are commands for "back", and no node has been emptied. model may be NULL. */
-bool operation_about_can_undo(const json_t *about, const struct model *model);
+/* Whether to offer the commands of "back": there are some, their nodes are still in their shards,
+ * and these can store the keys that would return. model and why may be NULL. */
+bool operation_about_can_undo(const json_t *about, const struct model *model, struct error *why);
 /* Whether the model shows all that the operation was to reach. */
 bool operation_about_is_reached(const json_t *about, const struct model *model);
 /* Whether the model shows all as it was before the operation. For the change of a directive, that

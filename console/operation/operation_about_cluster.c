@@ -1,10 +1,12 @@
 /* Compares the description of an operation with the cluster as it is now. Since the plan was made,
  * replicas may have taken over, and nodes may have changed shards. */
 #include "common/memory.h"
+#include "console/model/finding.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_risks.h"
 #include <stdlib.h>
 
 static int operation_about_find(const struct model *model, const char *id)
@@ -251,12 +253,6 @@ int operation_about_find_refilled(const json_t *about, const struct model *model
     return MODEL_NOBODY;
 }
 
-bool operation_about_can_undo(const json_t *about, const struct model *model)
-{
-    return json_array_size(json_object_get(about, "back")) > 0 &&
-           (model == NULL || operation_about_find_emptied(about, model) == MODEL_NOBODY);
-}
-
 bool operation_about_is_of(const json_t *about, const struct model *model)
 {
     const char *id;
@@ -319,6 +315,73 @@ static bool operation_about_has_slots(
         if (slot_set_has(&slots, s) && (model->slots[s].owner != node || open_slots_has(model, s)))
             return false;
     return node != MODEL_NOBODY;
+}
+
+/* Whether the shard of `source` can store the keys of `holder`. */
+static bool operation_about_can_take_back(
+    const struct model *model, int source, int holder, struct error *why)
+{
+    const char *own = model->nodes[source]->figures.version,
+               *other = model->nodes[holder]->figures.version;
+    if (!model_version_reads(own, other))
+        return error_set(why, "%s (%s) may be unable to read the keys of %s (%s)",
+            finding_node_name(model, source).text, own, finding_node_name(model, holder).text,
+            other);
+    return open_slots_check_replicas(model, source, why) &&
+           plan_risks_check_payloads(model, source, holder, why) &&
+           plan_risks_check_databases(model, source, holder, why);
+}
+
+/* Whether the slots of a move can return to their source, wherever they are now. */
+static bool operation_about_can_undo_move(
+    const json_t *about, const json_t *step, const struct model *model, struct error *why)
+{
+    const char *source_id = json_string_value(json_object_get(step, "peer"));
+    int source = operation_about_find_primary(model, about, source_id),
+        target = operation_about_find_primary(
+            model, about, json_string_value(json_object_get(step, "node")));
+    if (source == MODEL_NOBODY || target == MODEL_NOBODY)
+        return error_set(why, "one of its nodes is no longer in the cluster");
+    struct slot_set slots = operation_about_slots(step);
+    int checked = source;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (!slot_set_has(&slots, s))
+            continue;
+        int owner = model->slots[s].owner;
+        int holder =
+            owner == source && open_slots_has(model, s) ? open_slots_other_end(model, s) : owner;
+        if (holder == MODEL_NOBODY || holder == source || holder == checked)
+            continue;
+        if (!operation_about_can_take_back(model, source, holder, why))
+            return false;
+        checked = holder;
+    }
+    return true;
+}
+
+bool operation_about_can_undo(const json_t *about, const struct model *model, struct error *why)
+{
+    size_t i;
+    json_t *step;
+    if (json_array_size(json_object_get(about, "back")) == 0)
+        return error_set(why, "this kind of operation can only be finished");
+    if (model == NULL)
+        return true;
+    json_t *commands = operation_about_commands(about, true, model);
+    int moved = operation_about_find_emptied(about, model);
+    if (moved == MODEL_NOBODY)
+        moved = operation_about_find_moved(about, commands, model);
+    json_decref(commands);
+    if (moved != MODEL_NOBODY)
+        return error_set(why, "%s is in another shard now", finding_node_name(model, moved).text);
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *name = json_string_value(json_object_get(step, "step"));
+        if (name != NULL && strcmp(name, "move") == 0 &&
+            !operation_about_can_undo_move(about, step, model, why))
+            return false;
+    }
+    return true;
 }
 
 static bool operation_about_is_step_reached(

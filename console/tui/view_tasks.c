@@ -265,7 +265,7 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
             continue;
         choice_dialog_add_row(dialog, (int)entry->number, -1, "finish %u: %.300s", entry->number,
             summary != NULL ? summary : "");
-        if (operation_about_can_undo(entry->about, tui->live))
+        if (operation_about_can_undo(entry->about, tui->live, NULL))
             choice_dialog_add_row(
                 dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1, "undo %u", entry->number);
     }

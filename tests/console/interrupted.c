@@ -93,7 +93,31 @@ static void killed_reshard_is_finished_or_taken_back(void)
 
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
-/* The rate limit keeps most of the open slots from moving any key before the signal. */
+Test(console_interrupted, undo_is_not_offered_if_the_keys_cannot_return, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
+    int port = cluster_first_port(cluster);
+    cluster_meet_node(cluster, cluster_add_node(cluster, node_find_peer("redis")));
+    cluster_wait_ok(cluster, 30000);
+    start_reshard(cluster);
+    kill(pid, SIGKILL);
+    cr_assert_eq(finish(), -1, "%s", slotctl_output);
+    slotctl("-p %d status", port);
+    cr_expect(slotctl_printed("resume 1") && !slotctl_printed("--back"), "%s", slotctl_output);
+    slotctl("-p %d resume", port);
+    cr_expect(
+        slotctl_printed("unable to read") && !slotctl_printed("--back"), "%s", slotctl_output);
+    cr_expect(
+        slotctl("-p %d --yes resume 1 --back", port) == 1 && slotctl_printed("can't be undone"),
+        "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(cluster->nodes[2]));
+    node_kill(cluster->nodes[2]);
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("no longer in the cluster") && !slotctl_printed("--back"), "%s",
+        slotctl_output);
+}
+
 /* Gives each of the first slots so many keys that --rate 1 keeps it open. */
 static void fill_first_slots(struct node *owner, char tags[][16], unsigned count)
 {
