@@ -12,6 +12,9 @@
 #include "console/model/format.h"
 #include <stdlib.h>
 
+/* A slot with more keys than this is wiped if at most one in this many is left. */
+enum { WIPED_SHARE = 10 };
+
 const struct bytes move_record_stats_command[MOVE_STATS_ARGC] = { { "INFO", 4 }, { "server", 6 },
     { "stats", 5 }, { "commandstats", 12 } };
 
@@ -103,6 +106,8 @@ void move_record_compare(
         shortfall->keys += record->keys[slot] - keys;
         slot_set_add(&shortfall->slots, slot);
     }
+    if (record->keys[slot] > WIPED_SHARE && keys <= record->keys[slot] / WIPED_SHARE)
+        shortfall->wiped += record->keys[slot] - keys;
 }
 
 /* After a restart or CONFIG RESETSTAT, the counters are a lower bound. */
@@ -134,6 +139,14 @@ static bool move_record_is_explained(const struct move_shortfall *shortfall, int
                shortfall->emptied + removed >= slot_set_count(&shortfall->slots));
 }
 
+/* A target that loses a slot deletes all its keys at once. So can one DEL, but that is the less
+ * likely cause if the source has taken a new epoch, or if a node may have been replaced. */
+static bool move_record_looks_wiped(const struct move_shortfall *shortfall, int64_t evicted)
+{
+    return (shortfall->has_new_epoch || shortfall->is_unknown) && shortfall->emptied < SLOT_COUNT &&
+           shortfall->wiped > shortfall->removed + shortfall->emptied + evicted;
+}
+
 enum move_verdict move_record_judge(
     const struct move_record *record, const struct move_shortfall *shortfall, struct error *text)
 {
@@ -152,12 +165,18 @@ enum move_verdict move_record_judge(
             target, source);
     } else if (shortfall->is_disowned) {
         error_set(text, "%s has given up slots that it had just received", target);
+    } else if (move_record_is_explained(shortfall, evicted) &&
+               move_record_looks_wiped(shortfall, evicted)) {
+        error_set(text,
+            "most keys of a slot that %s was moving to %s are gone. Clients can only have caused "
+            "that by deleting several keys with one command",
+            source, target);
     } else if (move_record_is_explained(shortfall, evicted)) {
         error_set(text, "%s has %s fewer than %s sent, in %s: %s", target, keys.text, source,
             format_slots(&shortfall->slots).text,
             evicted > 0
                 ? "keys were evicted during the move, and others may have expired or been deleted"
-                : "keys expired or were deleted by clients during the move");
+                : "they probably expired or were deleted by clients during the move");
         return MOVE_EXPLAINED;
     } else if (!record->may_evict &&
                move_record_is_explained(shortfall, evicted + shortfall->evicted[MOVE_TARGET])) {

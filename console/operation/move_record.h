@@ -36,6 +36,7 @@ struct move_record {
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
     struct move_stats before[MOVE_ENDS];
+    uint64_t source_epoch; /* its config epoch when the move began */
     struct move_status status;
     uint32_t keys[SLOT_COUNT]; /* that the source had; 0 if the slot hasn't begun to move */
 };
@@ -45,11 +46,13 @@ struct move_record {
 /* The keys that are missing, and what has happened since the move began. */
 struct move_shortfall {
     int64_t keys;
+    int64_t wiped; /* of these, in slots that had many keys and have hardly any left */
     struct slot_set slots;
     int64_t removed, emptied;   /* as in move_stats, on all nodes */
     int64_t evicted[MOVE_ENDS]; /* 0 if unknown */
     bool is_unknown;            /* the counters of an end are missing, or were reset */
     bool has_restarted;         /* the target */
+    bool has_new_epoch;         /* the source, which may thus have won slots back for a moment */
     bool is_disowned;           /* the target has given up some of these slots */
 };
 

@@ -302,6 +302,10 @@ static enum move_verdict move_recount_judge(const struct move_recount *recount, 
 {
     struct move_shortfall shortfall = recount->shortfall;
     int target = move_recount_find(recount, MOVE_TARGET);
+    int source = move_recount_find(recount, MOVE_SOURCE);
+    shortfall.has_new_epoch =
+        source != MODEL_NOBODY && !recount->model->nodes[source]->replica &&
+        recount->model->nodes[source]->config_epoch > recount->record.source_epoch;
     shortfall.has_restarted &= target != MODEL_NOBODY && !recount->model->nodes[target]->replica;
     return move_record_judge(&recount->record, &shortfall, text);
 }
@@ -340,6 +344,7 @@ static void move_recount_conclude(struct move_recount *recount)
     struct move_shortfall second = move_recount_compare_all(recount);
     if (second.keys < recount->shortfall.keys) { /* the statistics don't cover later deletions */
         recount->shortfall.keys = second.keys;
+        recount->shortfall.wiped = MIN(second.wiped, second.keys);
         recount->shortfall.slots = second.slots;
     }
     enum move_verdict verdict = move_recount_judge(recount, &text);

@@ -256,6 +256,8 @@ void step_count_begin(struct operation *operation)
         record->ids[end] = node->id;
         text_print(record->names[end], sizeof record->names[end], "%s", node->name);
     }
+    const struct model_node *source = step_node_in_model(operation, operation->move->source);
+    record->source_epoch = source != NULL ? source->config_epoch : 0;
     record->may_evict = plan_accepts_eviction(&operation->plan);
     step_count_ask_info(operation, false);
 }
@@ -344,6 +346,11 @@ static void step_count_on_view(
         bool has_failed_over = (model_view_own(&view)->flags & NODE_REPLICA) != 0;
         count->shortfall.is_disowned =
             !has_failed_over && !slot_set_is_subset(&count->shortfall.slots, &owned);
+        const struct model_view_line *source =
+            model_view_find(&view, &count->record.ids[MOVE_SOURCE], 0);
+        /* An emptied source is listed with the epoch of its new primary. */
+        count->shortfall.has_new_epoch = source != NULL && !(source->node->flags & NODE_REPLICA) &&
+                                         source->node->config_epoch > count->record.source_epoch;
         model_view_free(&view);
     }
     step_count_ask_info(operation, true);

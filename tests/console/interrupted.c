@@ -755,8 +755,8 @@ static void keys_that_expire_during_a_reshard_are_no_loss(void)
     cr_expect_eq(
         slotctl("-p %d reshard --to %d --range 0 --yes", node_port(source), node_port(target)), 0,
         "%s", slotctl_output);
-    cr_expect(
-        slotctl_printed("has 3 keys fewer than") && slotctl_printed("in slot 0: keys expired"),
+    cr_expect(slotctl_printed("has 3 keys fewer than") &&
+                  slotctl_printed("in slot 0: they probably expired"),
         "%s", slotctl_output);
     cr_expect_eq(count_keys_in_slot(source, "{06S}"), 0);
     cr_expect_eq(count_keys_in_slot(target, "{06S}"), 1);

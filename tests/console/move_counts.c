@@ -91,6 +91,26 @@ Test(move_counts, a_failed_move_reports_a_loss, LONG_TEST)
         slotctl_printed("MIGRATE failed") && slotctl_printed(both_lost), "%s", slotctl_output);
 }
 
+/* slotctl can't tell this DEL from any other, so the epoch of the source decides. */
+Test(move_counts, one_deletion_explains_an_empty_slot_unless_it_was_contested, LONG_TEST)
+{
+    for (int is_contested = 0; is_contested < 2; is_contested++) {
+        int status;
+        suspend_move(start_cluster(server_path()));
+        node_expect(target, "30", "EVAL %s 1 {06S}",
+            "return redis.call('DEL', unpack(redis.call('KEYS', '{06S}*')))");
+        if (is_contested)
+            wait_until(20000, strstr(node_text(source, "CLUSTER BUMPEPOCH"), "BUMPED") != NULL);
+        kill(pid, SIGCONT);
+        waitpid(pid, &status, 0);
+        slotctl_output = file_read(scratch_path("move.out"), NULL);
+        cr_expect(
+            (status != 0) == is_contested &&
+                slotctl_printed(is_contested ? "30 keys of slot 0 may be lost" : "30 keys fewer"),
+            "%s", slotctl_output);
+    }
+}
+
 static struct cluster *begin_drain(void)
 {
     struct cluster *cluster = cluster_start(3, 0,
