@@ -34,7 +34,9 @@ struct model_event {
     enum model_severity severity;
     const char *finding; /* the name of its row in the table of findings; NULL: not a finding */
     struct node_id node; /* of a loss: the primary that lacks the keys, or the source of the move */
-    bool is_of_move;     /* the loss happened in a slot move */
+    int64_t seen_wall;   /* of a loss: when the keys were last seen; 0: unknown */
+    char run_id[NODE_ID_LEN + 1]; /* with seen_wall: the primary's process that lacks them */
+    bool is_of_move;              /* the loss happened in a slot move */
     char text[MODEL_EVENT_TEXT];
 };
 

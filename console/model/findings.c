@@ -106,7 +106,8 @@ enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 
 bool findings_are_same(const struct finding *a, const struct finding *b)
 {
-    if (a->row != b->row || !node_id_equal(&a->node, &b->node) || a->setting != b->setting)
+    if (a->row != b->row || !node_id_equal(&a->node, &b->node) || a->setting != b->setting ||
+        a->instance != b->instance)
         return false;
     return a->slots == NULL || b->slots == NULL || slot_set_overlaps(a->slots, b->slots);
 }

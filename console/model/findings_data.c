@@ -1,6 +1,7 @@
 /* Keys that are lost, or would be. */
 #include "console/model/findings.h"
 
+#include "common/crc64.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -27,6 +28,21 @@ static struct finding_text findings_name_last_copy(
     return text;
 }
 
+/* A loss may be noticed days later. The earlier time shows which backups still have the keys. */
+static struct finding_text findings_date_loss(
+    const struct model *model, const struct model_event *loss)
+{
+    struct finding_text text;
+    struct format seen, noticed;
+    format_day_clock(&noticed, loss->wall, model->merged_wall);
+    if (loss->seen_wall > 0)
+        text_print(text.text, sizeof text.text, "present at %s, missing at %s",
+            format_day_clock(&seen, loss->seen_wall, model->merged_wall), noticed.text);
+    else
+        text_print(text.text, sizeof text.text, "noticed at %s", noticed.text);
+    return text;
+}
+
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -40,10 +56,9 @@ static void findings_find_lost_keys(
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
         const struct model_event *loss = &model->log.losses[i];
-        struct format at;
         struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s (%s)",
-            loss->text, format_day_clock(&at, loss->wall, model->merged_wall));
-        finding->instance = i + 1;
+            loss->text, findings_date_loss(model, loss).text);
+        finding->instance = (unsigned)crc64((uint64_t)loss->wall, loss->text, strlen(loss->text));
         finding->since = model->merged_at - (model->merged_wall - loss->wall);
         if (loss->severity != MODEL_BAD)
             finding->severity = FINDING_WARNING;

@@ -20,6 +20,7 @@ struct model_shard_keys {
     struct node_id primary;      /* the same */
     struct model_last_seen seen; /* its keys and offset, as last reported */
     int64_t seen_at;             /* client_now() */
+    int64_t seen_wall;           /* the same in milliseconds since 1970 */
     int64_t expiring_hashes;
     double expiry_rate; /* keys per ms, since its start */
     /* The shard's slots at the last two polls, newest first: a key count may predate a move. */
@@ -137,6 +138,8 @@ struct model_event lost_keys_describe_pending(
     struct model_event loss = had->loss;
     struct polled_slots then = had->slots[1], now = lost_keys_poll_slots(model, shard);
     struct format lost, all;
+    loss.seen_wall = had->seen_wall;
+    memcpy(loss.run_id, had->lacking_run_id, sizeof loss.run_id);
     const char *doubt =
         loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
     if (had->missing > 0 && (now.count < then.count || now.are_open || then.are_open)) {
@@ -199,6 +202,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             .seen = recovery_last_known(primary),
             .missed = missed,
             .seen_at = primary->figures_at,
+            .seen_wall = wall - (now - primary->figures_at),
             .expiring_hashes = figures->expiring_hashes,
             .expiry_rate =
                 figures->uptime > 0 ? (double)figures->expired / (double)figures->uptime / 1000 : 0,

@@ -662,11 +662,12 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
             "%s has received them",
             shard, finding_node_name(model, index).text);
     }
-    if (fate.lost == 0)
-        return LOST_KEYS_LOST;
-    *loss = lost_keys_describe(model, index, &fate);
+    if (fate.lost != 0)
+        *loss = lost_keys_describe(model, index, &fate);
+    loss->seen_wall = fate.seen->wall;
+    memcpy(loss->run_id, node->run_id, sizeof loss->run_id);
     size_t len = strlen(loss->text);
-    if (database > 0)
+    if (fate.lost != 0 && database > 0)
         text_print(loss->text + len, sizeof loss->text - len, ". It has no database %u%s", database,
             lost_keys_describe_overwriting(node));
     return LOST_KEYS_LOST;

@@ -167,20 +167,46 @@ struct last_seen_losses {
     int64_t dismissed; /* milliseconds since 1970; 0: never */
 };
 
-static bool last_seen_has_loss(
-    const struct model_event *events, unsigned count, const struct model_event *loss)
+/* Two consoles may describe one loss differently, and two losses may have the same text. */
+static bool last_seen_is_same_loss(const struct model_event *a, const struct model_event *b)
 {
-    for (unsigned i = 0; i < count; i++)
-        if (llabs(events[i].wall - loss->wall) < SAME_MS && strcmp(events[i].text, loss->text) == 0)
-            return true;
-    return false;
+    bool is_repeated = llabs(a->wall - b->wall) < SAME_MS && strcmp(a->text, b->text) == 0;
+    if (a->seen_wall == 0 || b->seen_wall == 0)
+        return is_repeated;
+    return strcmp(a->run_id, b->run_id) == 0 &&
+           (is_repeated || (a->seen_wall < b->wall && b->seen_wall < a->wall));
 }
 
+static struct model_event *last_seen_find_loss(
+    struct model_event *events, unsigned count, const struct model_event *loss)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (last_seen_is_same_loss(&events[i], loss))
+            return &events[i];
+    return NULL;
+}
+
+/* Of two reports of one loss, the more certain one is kept, and then that with the newer count. */
 static void last_seen_add_loss(struct last_seen_losses *losses, const struct model_event *loss)
 {
-    if (loss->wall > losses->dismissed && losses->count < MODEL_LOSSES_MAX &&
-        !last_seen_has_loss(losses->events, losses->count, loss))
-        losses->events[losses->count++] = *loss;
+    if (loss->wall <= losses->dismissed)
+        return;
+    struct model_event *known = last_seen_find_loss(losses->events, losses->count, loss);
+    if (known == NULL) {
+        if (losses->count < MODEL_LOSSES_MAX)
+            losses->events[losses->count++] = *loss;
+    } else if (loss->severity != known->severity ? loss->severity == MODEL_BAD
+                                                 : loss->seen_wall > known->seen_wall) {
+        *known = *loss;
+    }
+}
+
+/* Reads the members "seen_at" and "run_id" of a saved loss. */
+static void last_seen_parse_sighting(const json_t *json, struct model_event *loss)
+{
+    const char *run_id = json_string_value(json_object_get(json, "run_id"));
+    loss->seen_wall = json_integer_value(json_object_get(json, "seen_at"));
+    text_print(loss->run_id, sizeof loss->run_id, "%s", run_id != NULL ? run_id : "");
 }
 
 /* Collects the losses from the file and from the model. If the clock has been set back, a dismissal
@@ -210,6 +236,7 @@ static void last_seen_gather_losses(
             if (id != NULL)
                 node_id_parse(bytes_of(id), &node);
             struct model_event loss = lost_keys_event(&node, at < now ? at : now, certain);
+            last_seen_parse_sighting(json, &loss);
             loss.is_of_move = json_is_true(json_object_get(json, "move"));
             text_print(loss.text, sizeof loss.text, "%s", text);
             last_seen_add_loss(losses, &loss);
@@ -227,10 +254,10 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     json_t *list = json_array();
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
-        json_array_append_new(
-            list, json_pack("{s:I,s:b,s:s,s:s,s:b}", "at", (json_int_t)loss->wall, "certain",
-                      loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text,
-                      "move", loss->is_of_move));
+        json_array_append_new(list,
+            json_pack("{s:I,s:b,s:s,s:s,s:b,s:I,s:s}", "at", (json_int_t)loss->wall, "certain",
+                loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text, "move",
+                loss->is_of_move, "seen_at", (json_int_t)loss->seen_wall, "run_id", loss->run_id));
     }
     bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
                    json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
@@ -253,10 +280,10 @@ static bool last_seen_keep_pending(
     /* The keys count as recovered once half of them are back. */
     json_int_t enough = node->figures.keys + (missing + 1) / 2;
     return json_object_set_new(entry, "pending",
-               json_pack("{s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall, "certain",
-                   loss.severity == MODEL_BAD, "text", loss.text, "run_id", node->run_id,
-                   "second_offset", (json_int_t)node->figures.second_offset, "enough_keys",
-                   enough)) == 0;
+               json_pack("{s:I,s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall, "seen_at",
+                   (json_int_t)loss.seen_wall, "certain", loss.severity == MODEL_BAD, "text",
+                   loss.text, "run_id", node->run_id, "second_offset",
+                   (json_int_t)node->figures.second_offset, "enough_keys", enough)) == 0;
 }
 
 /* Such a report becomes a loss if the same process has remained the primary; a promotion would have
@@ -282,6 +309,7 @@ static bool last_seen_settle_pending(json_t *entry, const struct model *model,
     bool is_same =
         strcmp(run_id, primary->run_id) == 0 && second_offset == primary->figures.second_offset;
     struct model_event loss = lost_keys_event(&primary->id, at, certain && is_same);
+    last_seen_parse_sighting(json_object_get(entry, "pending"), &loss);
     text_print(loss.text, sizeof loss.text, "%s%s", text,
         is_same ? "" : ". They may have been recovered and then deleted");
     if (is_same || primary->figures.keys < enough)
@@ -330,7 +358,7 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
 static void last_seen_report(struct model_log *log, const struct last_seen_losses *losses)
 {
     for (unsigned i = 0; i < losses->count; i++)
-        if (!last_seen_has_loss(log->losses, log->loss_count, &losses->events[i]))
+        if (!last_seen_find_loss(log->losses, log->loss_count, &losses->events[i]))
             model_log_copy(log, &losses->events[i]);
     memcpy(log->losses, losses->events, sizeof log->losses);
     log->loss_count = losses->count;
@@ -474,7 +502,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
         last_seen_report(&model->log, &losses);
         model->lost_target = interrupted_find_lost_target(model);
     }
-    return is_saved && (found == NULL || last_seen_has_loss(losses.events, losses.count, found));
+    return is_saved && (found == NULL || last_seen_find_loss(losses.events, losses.count, found));
 }
 
 bool last_seen_update(struct model *model, bool reports)

@@ -51,6 +51,39 @@ Test(loss_reports, lost_keys_are_reported)
     cr_expect_not(slotctl_finds(options, "keys-lost", "problem", ""), "%s", slotctl_output);
 }
 
+static int count_in(const char *text, const char *part)
+{
+    int count = 0;
+    for (; (text = strstr(text, part)) != NULL; text++)
+        count++;
+    return count;
+}
+
+/* check notices each loss before watch does, and words it differently. */
+Test(loss_reports, each_loss_is_listed_once_with_its_time, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "");
+    struct node *node = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
+    for (int losses = 1; losses <= 2; losses++) {
+        const char *seen = scratch_path(scratch_printf("watch%d", losses));
+        cluster_fill(cluster, "{06S}", KEYS);
+        slotctl("%s check", options);
+        pid_t watch = slotctl_start(seen, scratch_printf("%s watch", options));
+        wait_until(20000, file_size(seen) > 0);
+        node_kill(node);
+        node_restart(node);
+        cluster_wait_ok(cluster, 20000);
+        slotctl("%s check", options);
+        wait_until(40000, count_in(file_read(seen, NULL), "900 keys: ") >= losses);
+        kill(watch, SIGTERM);
+        waitpid(watch, NULL, 0);
+        slotctl("%s check", options);
+        cr_expect_eq(count_in(slotctl_output, "has lost 900"), losses, "%s", slotctl_output);
+        cr_expect_eq(count_in(slotctl_output, "(present at "), losses, "%s", slotctl_output);
+    }
+}
+
 static void lost_sessions_are_reported(void)
 {
     cluster = cluster_start(2, 0, "");
