@@ -170,7 +170,7 @@ static void step_wait_decide(struct operation *operation)
     } else if (operation->agreed) {
         size_t count = 0;
         for (size_t i = 0; i < operation->plan.node_count; i++)
-            count += !operation->wait_nodes[i].has_left;
+            count += operation->wait_nodes[i].has_answered && !operation->wait_nodes[i].has_left;
         step_log(operation,
             step->kind == PLAN_WAIT_OK ? "all %zu nodes report ok after %s"
                                        : "all %zu nodes agree after %s",
