@@ -204,6 +204,10 @@ struct finding_text recovery_describe_loss(
             ? "any data that exists only on that replica or on %s is lost"
             : losses[recovery->copy],
         name.text);
+    struct format keys;
+    if (recovery->undoes_writes && finding_has_figures(model->nodes[primary]))
+        text_print(loss + strlen(loss), sizeof loss - strlen(loss), " (%s has %s)", name.text,
+            format_keys(&keys, model->nodes[primary]->figures.keys));
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY && recovery->copy == RECOVERY_FULL_COPY && !recovery->undoes_writes)
         text_print(loss, sizeof loss,
@@ -234,7 +238,6 @@ struct finding_text recovery_describe_loss(
                    ? recovery_last_known(model->nodes[holder->node]).keys
                    : 0;
     }
-    struct format keys;
     if (count > 0)
         text_print(text.text + len, sizeof text.text - len,
             " (%s%s%s%s may have other keys: see slotctl check first)",

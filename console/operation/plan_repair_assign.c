@@ -90,10 +90,16 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             int shard = model->nodes[i]->shard;
             bool is_alone = recovery.replica == MODEL_NOBODY && recovery.other_count == 0 &&
                             (shard < 0 || model->shards[shard].primary == i);
+            int64_t keys = recovery_last_known(model->nodes[i]).keys;
+            struct format count;
+            char seen[64] = "";
+            if (keys > 0)
+                text_print(
+                    seen, sizeof seen, " (it was last seen with %s)", format_keys(&count, keys));
             text_print(why, sizeof why,
-                "%s may have the keys of these slots, and will delete them if another node owns "
+                "%s may have the keys of these slots%s, and will delete them if another node owns "
                 "the slots when it comes back. First %.160s",
-                finding_node_name(model, i).text,
+                finding_node_name(model, i).text, seen,
                 is_alone ? recovery_describe_start(model, i).text
                          : "recover its shard, as slotctl check advises");
             return plan_repair_may_lose(repair, why);

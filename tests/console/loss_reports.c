@@ -573,3 +573,16 @@ Test(loss_reports, an_open_dialog_shows_the_current_state, CASE_TEST)
         terminal_shows(terminal, "would lose 200") && !terminal_shows(terminal, "would lose 100"));
     terminal_end(terminal);
 }
+
+Test(loss_reports, a_refusal_says_how_many_keys_are_at_stake, CASE_TEST)
+{
+    cluster = cluster_start(3, 0, "");
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("-p %d check", port);
+    node_kill(cluster->nodes[0]);
+    wait_until(20000, cluster_sees(cluster->nodes[1], cluster->nodes[0], "fail"));
+    cr_expect(slotctl("-p %d --yes fix", port) == 1 &&
+                  slotctl_printed("last seen with 900 keys), and will delete"),
+        "%s", slotctl_output);
+}

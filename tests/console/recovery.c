@@ -215,9 +215,14 @@ static void expect_maintenance_to_be_refused(void)
     const char *lines[] = { "rolling false",
         scratch_printf("replace %d %s", port, node_address(spare)),
         scratch_printf("replace %d %s", node_port(shards[0].primary), node_address(spare)) };
-    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         cr_expect_eq(
             slotctl("-p %d --dry-run %s", port, lines[i]), 1, "%s: %s", lines[i], slotctl_output);
+        bool names_cause = false;
+        for (const struct shard *shard = shards; shard < shards + SHARDS; shard++)
+            names_cause |= shard->is_down && slotctl_printed(node_port_text(shard->primary));
+        cr_expect(names_cause, "%s: %s", lines[i], slotctl_output);
+    }
     node_kill(spare);
 }
 
