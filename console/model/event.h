@@ -36,6 +36,7 @@ struct model_event {
     struct node_id node; /* of a loss: the primary that lacks the keys, or the source of the move */
     int64_t seen_wall;   /* of a loss: when the keys were last seen; 0: unknown */
     char run_id[NODE_ID_LEN + 1]; /* with seen_wall: the primary's process that lacks them */
+    int64_t keys;                 /* with seen_wall: how many are lost; 0: unknown */
     bool is_of_move;              /* the loss happened in a slot move */
     char text[MODEL_EVENT_TEXT];
 };

@@ -138,6 +138,7 @@ struct model_event lost_keys_describe_pending(
     struct model_event loss = had->loss;
     struct polled_slots then = had->slots[1], now = lost_keys_poll_slots(model, shard);
     struct format lost, all;
+    loss.keys = had->missing;
     loss.seen_wall = had->seen_wall;
     memcpy(loss.run_id, had->lacking_run_id, sizeof loss.run_id);
     const char *doubt =

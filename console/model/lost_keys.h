@@ -53,6 +53,11 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
+/* Whether one count of lost keys exceeds another by more than consoles usually differ. */
+static inline bool lost_keys_are_more(int64_t keys, int64_t other)
+{
+    return keys - keys / 10 > other;
+}
 /* Dismisses all losses so far. */
 void lost_keys_dismiss(struct model *model, int64_t wall);
 

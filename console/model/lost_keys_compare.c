@@ -624,6 +624,17 @@ static const char *lost_keys_describe_overwriting(const struct model_node *node)
                : ". Keys of that database may have overwritten those of another";
 }
 
+/* Whether a report about the same shard includes this loss. A console reports a loss a few seconds
+ * late, and may not have seen the keys that were written before or after the restart. */
+static bool lost_keys_is_covered(const struct lost_keys_fate *fate, const struct model_event *known)
+{
+    const struct model_last_seen *seen = fate->seen;
+    bool is_newer = known->seen_wall != 0 && seen->wall > known->seen_wall;
+    return known->wall > seen->wall &&
+           !(is_newer && (strcmp(seen->run_id, known->run_id) == 0 ||
+                             lost_keys_are_more(fate->lost, known->keys)));
+}
+
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
@@ -652,7 +663,8 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     char shard[16];
     text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
     for (unsigned i = 0; i < known_count; i++)
-        if (known[i].wall > fate.seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
+        if (lost_keys_is_covered(&fate, &known[i]) &&
+            strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
     if (fate.lost == 0 &&
         !lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)) {
@@ -664,6 +676,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     }
     if (fate.lost != 0)
         *loss = lost_keys_describe(model, index, &fate);
+    loss->keys = fate.lost;
     loss->seen_wall = fate.seen->wall;
     memcpy(loss->run_id, node->run_id, sizeof loss->run_id);
     size_t len = strlen(loss->text);

@@ -167,14 +167,17 @@ struct last_seen_losses {
     int64_t dismissed; /* milliseconds since 1970; 0: never */
 };
 
-/* Two consoles may describe one loss differently, and two losses may have the same text. */
+/* Two consoles may describe one loss differently, and two losses may have the same text. If
+ * the counts disagree, either may be right, so both reports are kept. */
 static bool last_seen_is_same_loss(const struct model_event *a, const struct model_event *b)
 {
     bool is_repeated = llabs(a->wall - b->wall) < SAME_MS && strcmp(a->text, b->text) == 0;
     if (a->seen_wall == 0 || b->seen_wall == 0)
         return is_repeated;
-    return strcmp(a->run_id, b->run_id) == 0 &&
-           (is_repeated || (a->seen_wall < b->wall && b->seen_wall < a->wall));
+    bool overlap = a->seen_wall < b->wall && b->seen_wall < a->wall;
+    bool agree = a->keys > 0 && !lost_keys_are_more(a->keys, b->keys) &&
+                 !lost_keys_are_more(b->keys, a->keys);
+    return strcmp(a->run_id, b->run_id) == 0 && (is_repeated || (overlap && agree));
 }
 
 static struct model_event *last_seen_find_loss(
@@ -201,10 +204,11 @@ static void last_seen_add_loss(struct last_seen_losses *losses, const struct mod
     }
 }
 
-/* Reads the members "seen_at" and "run_id" of a saved loss. */
+/* Reads the members "seen_at", "keys" and "run_id" of a saved loss. */
 static void last_seen_parse_sighting(const json_t *json, struct model_event *loss)
 {
     const char *run_id = json_string_value(json_object_get(json, "run_id"));
+    loss->keys = json_integer_value(json_object_get(json, "keys"));
     loss->seen_wall = json_integer_value(json_object_get(json, "seen_at"));
     text_print(loss->run_id, sizeof loss->run_id, "%s", run_id != NULL ? run_id : "");
 }
@@ -254,10 +258,11 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
     json_t *list = json_array();
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
-        json_array_append_new(list,
-            json_pack("{s:I,s:b,s:s,s:s,s:b,s:I,s:s}", "at", (json_int_t)loss->wall, "certain",
-                loss->severity == MODEL_BAD, "node", loss->node.text, "text", loss->text, "move",
-                loss->is_of_move, "seen_at", (json_int_t)loss->seen_wall, "run_id", loss->run_id));
+        json_array_append_new(
+            list, json_pack("{s:I,s:b,s:s,s:s,s:b,s:I,s:I,s:s}", "at", (json_int_t)loss->wall,
+                      "certain", loss->severity == MODEL_BAD, "node", loss->node.text, "text",
+                      loss->text, "move", loss->is_of_move, "seen_at", (json_int_t)loss->seen_wall,
+                      "keys", (json_int_t)loss->keys, "run_id", loss->run_id));
     }
     bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
                    json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
@@ -280,10 +285,11 @@ static bool last_seen_keep_pending(
     /* The keys count as recovered once half of them are back. */
     json_int_t enough = node->figures.keys + (missing + 1) / 2;
     return json_object_set_new(entry, "pending",
-               json_pack("{s:I,s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall, "seen_at",
-                   (json_int_t)loss.seen_wall, "certain", loss.severity == MODEL_BAD, "text",
-                   loss.text, "run_id", node->run_id, "second_offset",
-                   (json_int_t)node->figures.second_offset, "enough_keys", enough)) == 0;
+               json_pack("{s:I,s:I,s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall,
+                   "seen_at", (json_int_t)loss.seen_wall, "keys", (json_int_t)loss.keys, "certain",
+                   loss.severity == MODEL_BAD, "text", loss.text, "run_id", node->run_id,
+                   "second_offset", (json_int_t)node->figures.second_offset, "enough_keys",
+                   enough)) == 0;
 }
 
 /* Such a report becomes a loss if the same process has remained the primary; a promotion would have

@@ -84,6 +84,28 @@ Test(loss_reports, each_loss_is_listed_once_with_its_time, CASE_TEST)
     }
 }
 
+Test(loss_reports, an_outdated_count_does_not_hide_a_larger_loss, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "");
+    struct node *node = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1])),
+               *seen = scratch_path("watch");
+    cluster_fill(cluster, "{06S}", KEYS);
+    pid_t watch = slotctl_start(seen, scratch_printf("%s watch", options));
+    wait_until(20000, file_size(seen) > 0);
+    kill(watch, SIGSTOP);
+    cluster_fill(cluster, "{06S}later", MORE_KEYS);
+    slotctl("%s check", options);
+    node_kill(node);
+    node_restart(node);
+    kill(watch, SIGCONT);
+    cr_expect(wait_for(20000, strstr(file_read(seen, NULL), "has lost 1,500") != NULL), "%s",
+        file_read(seen, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", "lost 1,500"), "%s", slotctl_output);
+}
+
 static void lost_sessions_are_reported(void)
 {
     cluster = cluster_start(2, 0, "");
