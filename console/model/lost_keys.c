@@ -21,6 +21,7 @@ struct model_shard_keys {
     struct model_last_seen seen; /* its keys and offset, as last reported */
     int64_t seen_at;             /* client_now() */
     int64_t seen_wall;           /* the same in milliseconds since 1970 */
+    bool is_outdated;            /* slotctl has been suspended since */
     int64_t expiring_hashes;
     double expiry_rate; /* keys per ms, since its start */
     /* The shard's slots at the last two polls, newest first: a key count may predate a move. */
@@ -33,6 +34,7 @@ struct model_shard_keys {
     /* The last new process that had less data, and the loss as it first appeared: clients may add
      * other keys later. */
     char lacking_run_id[41];
+    char first_lacking_run_id[41]; /* which other consoles may have reported */
     struct model_event loss;
     int64_t missing;       /* keys; 0: `loss` has its text already */
     int64_t missing_since; /* client_now() when the first such process was seen; 0: none was */
@@ -140,7 +142,7 @@ struct model_event lost_keys_describe_pending(
     struct format lost, all;
     loss.keys = had->missing;
     loss.seen_wall = had->seen_wall;
-    memcpy(loss.run_id, had->lacking_run_id, sizeof loss.run_id);
+    memcpy(loss.run_id, had->first_lacking_run_id, sizeof loss.run_id);
     const char *doubt =
         loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
     if (had->missing > 0 && (now.count < then.count || now.are_open || then.are_open)) {
@@ -160,7 +162,9 @@ struct model_event lost_keys_describe_pending(
 
 void lost_keys_find(struct model *model, int64_t now, int64_t wall)
 {
-    bool slept = model->merged_at != 0 && now - model->merged_at > SLEPT_MS;
+    if (model->merged_at != 0 && now - model->merged_at > SLEPT_MS)
+        for (size_t i = 0; i < model->shard_keys_count; i++)
+            model->shard_keys[i].is_outdated = model->shard_keys[i].run_id[0] != '\0';
     for (size_t i = 0; i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
         const struct model_node *primary =
@@ -171,10 +175,13 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
         struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
-        if (!same && !slept && shard->slot_count > 0 &&
+        if (!same && !had->is_outdated && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
                 lost_keys_find_loss(model, shard, had, wall))) {
             memcpy(had->lacking_run_id, primary->run_id, sizeof had->lacking_run_id);
+            if (had->missing_since == 0)
+                memcpy(
+                    had->first_lacking_run_id, primary->run_id, sizeof had->first_lacking_run_id);
             if (had->missing_since == 0 ||
                 recovery_waits_for_loading_replica(model, shard->primary))
                 had->missing_since = now;
@@ -202,6 +209,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             .incomplete = incomplete,
             .seen = recovery_last_known(primary),
             .missed = missed,
+            .is_outdated = had->is_outdated && !is_new_poll,
             .seen_at = primary->figures_at,
             .seen_wall = wall - (now - primary->figures_at),
             .expiring_hashes = figures->expiring_hashes,

@@ -100,6 +100,12 @@ static bool last_seen_is_current(const struct model *model, int index)
            model->merged_wall - seen->wall < REFRESH_MS;
 }
 
+/* When the node's figures arrived, in milliseconds since 1970. */
+static int64_t last_seen_polled_wall(const struct model *model, const struct model_node *node)
+{
+    return model->merged_wall - (model->merged_at - node->figures_at);
+}
+
 /* Saves what the node has now. Returns whether that was worth it. A replica is saved with its
  * primary, or keys that it has skipped would later look like replication lag. */
 static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
@@ -107,6 +113,9 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     const struct model_node *node = model->nodes[index];
     const struct model_figures *figures = &node->figures;
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (node->last_seen.wall > last_seen_polled_wall(model, node) &&
+        node->last_seen.keys != figures->keys)
+        return false; /* another console has a newer count */
     if (last_seen_is_current(model, index) &&
         (primary == MODEL_NOBODY || figures->offset == node->last_seen.offset ||
             last_seen_is_current(model, primary)))
@@ -146,7 +155,7 @@ static bool last_seen_keep_lost_node(
         strcmp(seen->replid, figures->replid) != 0 ||
         (seen->offset >= figures->offset && !has_other_slots))
         return false;
-    int64_t at = model->merged_wall - (model->merged_at - node->figures_at);
+    int64_t at = last_seen_polled_wall(model, node);
     json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
     if (has_other_slots) /* it has failed during a move */
         json_object_update_new(saved,
@@ -204,10 +213,10 @@ static void last_seen_add_loss(struct last_seen_losses *losses, const struct mod
     }
 }
 
-/* Reads the members "seen_at", "keys" and "run_id" of a saved loss. */
+/* Reads the members "seen_at", "keys" and "process" of a saved loss. */
 static void last_seen_parse_sighting(const json_t *json, struct model_event *loss)
 {
-    const char *run_id = json_string_value(json_object_get(json, "run_id"));
+    const char *run_id = json_string_value(json_object_get(json, "process"));
     loss->keys = json_integer_value(json_object_get(json, "keys"));
     loss->seen_wall = json_integer_value(json_object_get(json, "seen_at"));
     text_print(loss->run_id, sizeof loss->run_id, "%s", run_id != NULL ? run_id : "");
@@ -262,7 +271,7 @@ static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *
             list, json_pack("{s:I,s:b,s:s,s:s,s:b,s:I,s:I,s:s}", "at", (json_int_t)loss->wall,
                       "certain", loss->severity == MODEL_BAD, "node", loss->node.text, "text",
                       loss->text, "move", loss->is_of_move, "seen_at", (json_int_t)loss->seen_wall,
-                      "keys", (json_int_t)loss->keys, "run_id", loss->run_id));
+                      "keys", (json_int_t)loss->keys, "process", loss->run_id));
     }
     bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
                    json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
@@ -285,11 +294,11 @@ static bool last_seen_keep_pending(
     /* The keys count as recovered once half of them are back. */
     json_int_t enough = node->figures.keys + (missing + 1) / 2;
     return json_object_set_new(entry, "pending",
-               json_pack("{s:I,s:I,s:I,s:b,s:s,s:s,s:I,s:I}", "at", (json_int_t)loss.wall,
-                   "seen_at", (json_int_t)loss.seen_wall, "keys", (json_int_t)loss.keys, "certain",
-                   loss.severity == MODEL_BAD, "text", loss.text, "run_id", node->run_id,
-                   "second_offset", (json_int_t)node->figures.second_offset, "enough_keys",
-                   enough)) == 0;
+               json_pack("{s:s,s:I,s:I,s:I,s:b,s:s,s:s,s:I,s:I}", "process", loss.run_id, "at",
+                   (json_int_t)loss.wall, "seen_at", (json_int_t)loss.seen_wall, "keys",
+                   (json_int_t)loss.keys, "certain", loss.severity == MODEL_BAD, "text", loss.text,
+                   "run_id", node->run_id, "second_offset", (json_int_t)node->figures.second_offset,
+                   "enough_keys", enough)) == 0;
 }
 
 /* Such a report becomes a loss if the same process has remained the primary; a promotion would have
@@ -463,6 +472,22 @@ static json_t *last_seen_entry(json_t *all, const struct model_node *node)
     return json_object_set_new(all, node->id.text, entry) == 0 ? entry : NULL;
 }
 
+/* Whether another console has seen a restart or a failover in the node's shard that this one hasn't
+ * noticed yet, for example because it was suspended. It would take the old process for the new. */
+static bool last_seen_is_ahead(const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        const struct model_last_seen *seen = &other->last_seen;
+        if ((other == node || (node->shard >= 0 && other->shard == node->shard)) &&
+            finding_has_figures(other) && seen->wall > last_seen_polled_wall(model, other) &&
+            (strcmp(seen->run_id, other->run_id) != 0 ||
+                strcmp(seen->replid, other->figures.replid) != 0))
+            return true;
+    }
+    return false;
+}
+
 /* `found` is a further loss to save, or NULL. */
 static bool last_seen_merge(struct model *model, bool reports, const struct model_event *found)
 {
@@ -480,6 +505,8 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     if (found != NULL)
         last_seen_add_loss(&losses, found);
     for (int i = 0; i < (int)model->node_count; i++) {
+        if (last_seen_is_ahead(model, model->nodes[i]))
+            continue;
         enum lost_keys_result result =
             lost_keys_compare(model, i, losses.events, losses.count, &loss);
         bool is_deferred = result == LOST_KEYS_LOST && losses.count == MODEL_LOSSES_MAX;

@@ -101,6 +101,25 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
 }
 
+/* The first merge after the suspension still has the old figures. */
+Test(console_lost_keys, deletions_while_the_console_is_suspended_are_no_loss)
+{
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7001)];
+    fake_cluster_say(model, 7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
+    node->figures_at = 40000;
+    merge_at(40000);
+    merge_at(90000);
+    fake_cluster_say(model, 7001, "run_id:b\r\ndb0:keys=4000,expires=0\r\n");
+    node->figures_at = 91000;
+    merge_at(91000);
+    merge_at(97000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"));
+    fake_cluster_say(model, 7001, "run_id:c\r\n");
+    merge_at(98000);
+    merge_at(104000);
+    cr_expect_not_null(fake_cluster_finding(model, "keys-lost"));
+}
+
 /* The shard has 5461 slots and keys. Then it has a new process with `keys`. The model learns only
  * later that it has these slots now. */
 static const struct finding *restart_after_move(unsigned slots, int keys)
