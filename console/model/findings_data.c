@@ -148,9 +148,8 @@ static void findings_find_saved_keys(
             continue;
         struct format keys, age;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s saved a file with %s during a full sync %s ago; that file%s may contain writes "
-            "that "
-            "the cluster lacks",
+            "%s set aside a file with %s %s ago; that file%s may contain writes that the cluster "
+            "lacks",
             finding_node_name(model, i).text, format_keys(&keys, figures->copy_keys),
             format_duration(&age, figures->copy_age * 1000),
             has_earlier ? " or an earlier one" : "");

@@ -24,6 +24,60 @@
 
 enum { NEWEST_COPIES = 3 }; /* that are kept */
 
+/* ---- INFO ---- */
+
+/* The last copy with keys that this process has saved. */
+static struct {
+    pthread_mutex_t mutex; /* guards the rest */
+    char file[RDB_COPY_NAME_MAX];
+    uint64_t keys; /* 0: there is none */
+    struct journal_history history;
+    int64_t offset;
+    int64_t saved_ms;    /* monotonic */
+    int64_t previous_ms; /* the same for the copy before it; 0: there is none */
+} last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
+
+void rdb_copy_note(const char *name, uint64_t keys, const char *id, int64_t offset)
+{
+    pthread_mutex_lock(&last_copy.mutex);
+    text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+    if (last_copy.keys > 0)
+        last_copy.previous_ms = last_copy.saved_ms;
+    last_copy.keys = keys;
+    text_print(last_copy.history.id, sizeof last_copy.history.id, "%s", id);
+    last_copy.offset = offset;
+    last_copy.saved_ms = clock_monotonic_ms();
+    pthread_mutex_unlock(&last_copy.mutex);
+}
+
+void rdb_copy_note_moved(const char *path, const char *name)
+{
+    pthread_mutex_lock(&last_copy.mutex);
+    if (strcmp(last_copy.file, path) == 0 && name)
+        text_print(last_copy.file, sizeof last_copy.file, "%s", name);
+    else if (strcmp(last_copy.file, path) == 0)
+        last_copy.keys = 0;
+    pthread_mutex_unlock(&last_copy.mutex);
+}
+
+void rdb_copy_add_info(struct buffer *out)
+{
+    pthread_mutex_lock(&last_copy.mutex);
+    if (last_copy.keys > 0)
+        buffer_printf(out,
+            "last_copy_file:%s\r\nlast_copy_keys:%llu\r\nlast_copy_replid:%s\r\n"
+            "last_copy_offset:%lld\r\nlast_copy_seconds_ago:%lld\r\n",
+            last_copy.file, (unsigned long long)last_copy.keys, last_copy.history.id,
+            (long long)last_copy.offset,
+            (long long)(clock_monotonic_ms() - last_copy.saved_ms) / 1000);
+    if (last_copy.previous_ms != 0)
+        buffer_printf(out, "previous_copy_seconds_ago:%lld\r\n",
+            (long long)(clock_monotonic_ms() - last_copy.previous_ms) / 1000);
+    pthread_mutex_unlock(&last_copy.mutex);
+}
+
+/* ---- The files ---- */
+
 /* What the names of the copies begin with; the caller frees it. A dbfilename that leaves no room
  * for the rest is shortened. Its checksum then keeps apart the copies of nodes that share a
  * directory. */
@@ -219,6 +273,22 @@ static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
     return keys > data_set_count_keys() ? "has more keys" : NULL;
 }
 
+/* The position is left out: the node may reach that offset again with other writes. */
+static void rdb_copy_report_kept(const char *name)
+{
+    struct error ignored;
+    uint64_t keys = 0;
+    data_set_check_rdb(name, data_set_count_databases() > 1, &keys, &ignored);
+    pthread_mutex_lock(&last_copy.mutex);
+    bool has_newer = last_copy.keys > 0; /* a snapshot that was received but not loaded */
+    if (has_newer)
+        last_copy.previous_ms = clock_monotonic_ms();
+    pthread_mutex_unlock(&last_copy.mutex);
+    if (keys > 0 && !has_newer)
+        rdb_copy_note(name, keys, "", 0);
+    rdb_copy_remove_old(name);
+}
+
 /* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
  * the node has crashed before the first rewrite after a full sync had ended. The next save would
  * then overwrite an RDB file that may be the only one with the data. */
@@ -234,13 +304,14 @@ void rdb_copy_keep_newer_dump(void)
         log_write(LOG_WARNING,
             "The append-only file was loaded, but may be outdated: %s %s. %s %s. If keys are "
             "missing that were not deleted on purpose, use slotctl restore --missing with that "
-            "file; --replace also restores the values of the other keys",
+            "file. If values have been rolled back, use --replace instead, which also undoes "
+            "later changes",
             path, reason,
             is_kept ? "That file was kept as"
                     : "Copy it before the next save; it could not be kept as",
             name);
         if (is_kept)
-            rdb_copy_remove_old(name);
+            rdb_copy_report_kept(name);
     }
     free(path);
 }

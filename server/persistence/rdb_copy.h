@@ -1,5 +1,5 @@
 /* RDB files with data that would otherwise be lost: see server/durability.md. They are in the working
- * directory, and each new one may cause an old one to be deleted. All functions block, and must be
+ * directory, and each new one may cause an old one to be deleted. These functions block, and must be
  * called outside of turns by one thread at a time. */
 #ifndef SERVER_PERSISTENCE_RDB_COPY_H
 #define SERVER_PERSISTENCE_RDB_COPY_H
@@ -19,5 +19,15 @@ bool rdb_copy_adopt(const char *path, char name[RDB_COPY_NAME_MAX]);
 void rdb_copy_keep_newer_dump(void);
 /* Deletes the temporary files of copies that a crash has interrupted. */
 void rdb_copy_remove_rests(void);
+
+/* The following don't block, and may be called by any thread. */
+
+/* Makes INFO name this file, which has `keys` keys up to an offset in the stream with this
+ * replication ID. */
+void rdb_copy_note(const char *name, uint64_t keys, const char *id, int64_t offset);
+/* A file that INFO may name has been renamed, or deleted if `name` is NULL. */
+void rdb_copy_note_moved(const char *path, const char *name);
+/* Appends the last_copy_* fields of INFO, if a file with keys has been noted. */
+void rdb_copy_add_info(struct buffer *out);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "common/number.h"
 #include "common/rdb_read.h"
-#include "common/text.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
@@ -242,30 +241,6 @@ static void full_sync_keep_file(void)
     }
 }
 
-/* The last copy with keys that this process has saved. */
-static struct {
-    pthread_mutex_t mutex; /* guards the rest */
-    char file[RDB_COPY_NAME_MAX];
-    uint64_t keys; /* 0: there is none */
-    struct journal_history history;
-    int64_t offset;
-    int64_t saved_ms;    /* monotonic */
-    int64_t previous_ms; /* the same for the copy before it; 0: there is none */
-} last_copy = { .mutex = PTHREAD_MUTEX_INITIALIZER };
-
-static void full_sync_note_copy(const char *name, uint64_t keys, const char *id, int64_t offset)
-{
-    pthread_mutex_lock(&last_copy.mutex);
-    text_print(last_copy.file, sizeof last_copy.file, "%s", name);
-    if (last_copy.keys > 0)
-        last_copy.previous_ms = last_copy.saved_ms;
-    last_copy.keys = keys;
-    text_print(last_copy.history.id, sizeof last_copy.history.id, "%s", id);
-    last_copy.offset = offset;
-    last_copy.saved_ms = clock_monotonic_ms();
-    pthread_mutex_unlock(&last_copy.mutex);
-}
-
 static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, struct error *error)
 {
     char name[RDB_COPY_NAME_MAX];
@@ -278,7 +253,7 @@ static bool full_sync_keep_data(const struct journal *journal, uint64_t keys, st
         "functions of this replica were saved as %s before the full resynchronization",
         (unsigned long long)keys, (unsigned long long)own, name);
     if (own > 0)
-        full_sync_note_copy(name, own, history.id, journal_offset(journal));
+        rdb_copy_note(name, own, history.id, journal_offset(journal));
     return true;
 }
 
@@ -292,7 +267,7 @@ static void full_sync_report_unloaded(void)
         return;
     origin_read(unloaded_path, &origin);
     data_set_check_rdb(unloaded_path, false, &keys, &ignored);
-    full_sync_note_copy(unloaded_path, keys, origin.id, origin.offset);
+    rdb_copy_note(unloaded_path, keys, origin.id, origin.offset);
     log_write(LOG_WARNING,
         "A snapshot was received from the primary but not loaded. It has been kept as %s",
         unloaded_path);
@@ -316,12 +291,7 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
             unloaded_path, name);
     else
         unlink(unloaded_path);
-    pthread_mutex_lock(&last_copy.mutex);
-    if (strcmp(last_copy.file, unloaded_path) == 0 && is_needed)
-        text_print(last_copy.file, sizeof last_copy.file, "%s", name);
-    else if (strcmp(last_copy.file, unloaded_path) == 0)
-        last_copy.keys = 0;
-    pthread_mutex_unlock(&last_copy.mutex);
+    rdb_copy_note_moved(unloaded_path, is_needed ? name : NULL);
 }
 
 void full_sync_open(void)
@@ -331,22 +301,6 @@ void full_sync_open(void)
     snprintf(unloaded_path, sizeof(unloaded_path), "unloaded-snapshot-%lld.rdb", port);
     unlink(temporary_path);
     full_sync_report_unloaded();
-}
-
-void full_sync_add_info(struct buffer *out)
-{
-    pthread_mutex_lock(&last_copy.mutex);
-    if (last_copy.keys > 0)
-        buffer_printf(out,
-            "last_copy_file:%s\r\nlast_copy_keys:%llu\r\nlast_copy_replid:%s\r\n"
-            "last_copy_offset:%lld\r\nlast_copy_seconds_ago:%lld\r\n",
-            last_copy.file, (unsigned long long)last_copy.keys, last_copy.history.id,
-            (long long)last_copy.offset,
-            (long long)(clock_monotonic_ms() - last_copy.saved_ms) / 1000);
-    if (last_copy.previous_ms != 0)
-        buffer_printf(out, "previous_copy_seconds_ago:%lld\r\n",
-            (long long)(clock_monotonic_ms() - last_copy.previous_ms) / 1000);
-    pthread_mutex_unlock(&last_copy.mutex);
 }
 
 int64_t full_sync_arrived_offset(void)

@@ -42,8 +42,5 @@ int64_t full_sync_arrived_offset(void);
 void full_sync_note_reconnection(void);
 /* Whether that has happened since the last full sync began. Any thread. */
 bool full_sync_primary_may_have_restarted(void);
-/* Appends the INFO fields last_copy_*, if this process has saved a copy of its keys. Any
- * thread. */
-void full_sync_add_info(struct buffer *out);
 
 #endif

@@ -1,9 +1,9 @@
 #include "server/replication/replication_info.h"
 
 #include "server/config/config.h"
+#include "server/persistence/rdb_copy.h"
 #include "server/replication/dual_channel.h"
 #include "server/replication/failover.h"
-#include "server/replication/full_sync.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/primary_socket.h"
 #include "server/replication/replicas.h"
@@ -142,7 +142,7 @@ static void replication_info_add_replication(struct buffer *out)
     if (target.host[0])
         replication_info_add_link(out, &target);
     replication_info_add_replicas(out);
-    full_sync_add_info(out);
+    rdb_copy_add_info(out);
     buffer_printf(out,
         "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n"
         "master_repl_offset:%lld\r\nsecond_repl_offset:%lld\r\n",

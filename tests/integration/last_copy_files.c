@@ -105,6 +105,7 @@ Test(last_copy_files, a_dump_with_newer_values_is_kept, VARIANT_TEST)
         node_add_config(node, "appendonly yes\n");
         node_restart(node);
         node_expect(node, "old", "GET key");
+        cr_expect(node_info_is(node, "last_copy_keys", "1"));
         cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
     }
 }
