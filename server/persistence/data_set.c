@@ -88,7 +88,7 @@ static struct {
     bool names_shard, has_offset;
     struct node_id provisional, origin;
     struct data_set_stream stream;
-    int64_t offset, contact_ms, flushed_ms;
+    int64_t offset, contact_ms, flushed_ms, created;
 } last_file;
 
 int64_t data_set_synced_offset(void)
@@ -297,6 +297,11 @@ struct node_id data_set_named_provisional(void)
     return last_file.provisional;
 }
 
+int64_t data_set_named_time(void)
+{
+    return last_file.created;
+}
+
 /* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, int64_t modified_ms)
 {
@@ -354,6 +359,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
         memcpy(last_file.shard, value.data, value.len);
     } else if (bytes_is(name, "slotd-provisional")) {
         node_id_parse(value, &last_file.provisional);
+    } else if (bytes_is(name, "ctime")) {
+        number_parse(value, &last_file.created);
     } else if (bytes_is(name, "slotd-contact")) {
         number_parse(value, &last_file.contact_ms);
     } else if (bytes_is(name, "slotd-flushed")) {

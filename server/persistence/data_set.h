@@ -38,6 +38,7 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error);
  * In the thread that has read it. */
 const char *data_set_named_shard(void);
 struct node_id data_set_named_provisional(void);
+int64_t data_set_named_time(void); /* likewise its field ctime, in Unix seconds; 0: it has none */
 /* Makes current and future reads of RDB files fail promptly, because the process is exiting. Any
  * thread. */
 void data_set_stop_reading(void);

@@ -17,6 +17,8 @@ static void origin_take_field(struct origin *origin, struct bytes name, struct b
     else if (bytes_is(name, "repl-stream-db") && number_parse(value, &number) && number >= -1 &&
              number <= INT32_MAX)
         origin->database = (int)number;
+    else if (bytes_is(name, "ctime"))
+        number_parse(value, &origin->created);
     else if (bytes_is(name, "slotd-repl"))
         origin->is_from_slotd = true;
     else if (bytes_is(name, "slotd-aof"))

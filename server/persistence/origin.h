@@ -15,6 +15,7 @@ struct origin {
     /* Otherwise, the server that wrote it may have skipped JSON commands before this position. */
     bool is_from_slotd;
     enum origin_aof aof;
+    int64_t created; /* Unix time of the snapshot, in seconds; 0: unknown */
 };
 
 /* Reads the auxiliary fields at the start of the file. False: there is no such file, or it is not

@@ -222,6 +222,8 @@ bool rdb_copy_adopt(const char *path, char name[RDB_COPY_NAME_MAX])
     return true;
 }
 
+/* ---- The RDB file beside an append-only file ---- */
+
 /* Whether the end of an append-only file has been cut off since then: see aof_files_cut. */
 static bool rdb_copy_was_aof_cut_since(int64_t unix_ms)
 {
@@ -240,15 +242,23 @@ static bool rdb_copy_was_aof_cut_since(int64_t unix_ms)
     return found;
 }
 
-/* Whether the RDB file was made at a later offset than the end of the append-only file. Offsets of
- * two different streams prove nothing, unless the file is also the more recent one. */
-static bool rdb_copy_is_ahead(const struct origin *origin, bool may_be_newer)
+/* What the replication offsets say against the append-only file, or NULL. Offsets start over only
+ * with a full sync, which leads to a new base. So they are comparable after the base was made. */
+static const char *rdb_copy_compare_offsets(const struct origin *origin, bool is_newer)
 {
     struct data_set_stream stream = data_set_aof_stream();
-    bool is_counted = stream.id[0] != '\0' || origin->aof != ORIGIN_AOF_UNKNOWN;
-    bool is_same_stream = stream.id[0] != '\0' && strcmp(stream.id, origin->id) == 0;
-    return is_counted && data_set_aof_offset() >= 0 && origin->offset > data_set_aof_offset() &&
-           (may_be_newer || is_same_stream);
+    int64_t end = data_set_aof_offset() >= 0 ? data_set_aof_offset() : data_set_synced_offset();
+    int64_t base = data_set_named_time();
+    bool is_same_stream = strcmp(stream.id, origin->id) == 0;
+    if (end < 0 || (stream.id[0] == '\0' && origin->aof == ORIGIN_AOF_UNKNOWN))
+        return NULL; /* other servers don't count the bytes of their append-only files */
+    if (origin->offset > end &&
+        (is_newer || origin->created > base ||
+            (is_same_stream && (stream.id[0] != '\0' || origin->created == base))))
+        return "has a higher replication offset";
+    if (origin->offset < end && is_newer && origin->id[0] != '\0' && !is_same_stream)
+        return "is newer, and is from another replication stream";
+    return NULL;
 }
 
 /* Why the RDB file may have writes that the append-only file lacks; NULL: there is no sign of that.
@@ -256,17 +266,15 @@ static bool rdb_copy_is_ahead(const struct origin *origin, bool may_be_newer)
 static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
 {
     bool is_newer = modified_ms > data_set_current_ms();
-    bool may_be_newer = is_newer || rdb_copy_was_aof_cut_since(modified_ms);
     struct origin origin;
     struct error ignored;
     uint64_t keys = 0;
     origin_read(path, &origin);
-    if (is_newer && origin.aof == ORIGIN_AOF_OFF)
+    if (is_newer && origin.aof == ORIGIN_AOF_OFF && origin.created >= data_set_named_time())
         return "was saved later, while the append-only file was disabled or incomplete";
-    if (rdb_copy_is_ahead(&origin, may_be_newer))
-        return "has a higher replication offset";
-    if (!may_be_newer)
-        return NULL;
+    const char *reason = rdb_copy_compare_offsets(&origin, is_newer);
+    if (reason || !(is_newer || rdb_copy_was_aof_cut_since(modified_ms)))
+        return reason;
     /* The number of keys precedes each database, so with several, the whole file must be read. */
     if (!data_set_check_rdb(path, data_set_count_databases() > 1, &keys, &ignored))
         return "could be newer, and slotd can't read it";

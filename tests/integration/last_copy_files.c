@@ -99,15 +99,33 @@ Test(last_copy_files, a_dump_with_newer_values_is_kept, VARIANT_TEST)
         node_expect(node, "OK", "SET key new");
         node_stop(node);
         cr_expect_eq(count_copies(node), 0, "%s", node_log(node));
-        file_truncate(node_path(node, increment), size); /* as by a power failure */
-        time_t later = time(NULL) + 2;
-        cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ later, later }), 0);
+        file_truncate(node_path(node, increment), size);
+        time_t saved = time(NULL) + (is_disabled ? 2 : -2); /* a repair renews the AOF's time */
+        cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ saved, saved }), 0);
         node_add_config(node, "appendonly yes\n");
         node_restart(node);
         node_expect(node, "old", "GET key");
         cr_expect(node_info_is(node, "last_copy_keys", "1"));
         cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
     }
+}
+
+/* The new primary has a lower offset, and the replica crashes during its first rewrite. */
+Test(last_copy_files, a_dump_from_a_full_sync_is_kept, CASE_TEST)
+{
+    struct node *primary = node_start("appendonly yes\nrepl-diskless-sync-delay 0\n"),
+                *node = node_start("appendonly yes\nsave 3600 1\nrdb-key-save-delay 30000000\n");
+    node_expect(node, "OK", "SET key %s", scratch_printf("%0*d", 20000, 0));
+    node_expect(node, "1", "DEL key");
+    node_expect(primary, "OK", "SET key new");
+    node_expect(node, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_info_is(node, "master_link_status", "up"));
+    node_kill(node);
+    time_t later = time(NULL) + 2; /* file times are coarse */
+    cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ later, later }), 0);
+    node_restart(node);
+    cr_expect(node_log_has(node, "is from another replication stream"), "%s", node_log(node));
+    node_kill(node);
 }
 
 /* A newer server may have written it. */
