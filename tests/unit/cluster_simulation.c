@@ -7,7 +7,8 @@
  * In a quarter of the clusters some nodes have the rules of redis-server as voters (simulation.h).
  *
  * SIM_SEED=N runs one schedule of faults, SIM_COUNT=N runs N of them, and SIM_LOG=1 prints the logs
- * of the nodes.
+ * of the nodes. Of the first 3,000 seeds, 709 is known to fail: a node restarts before it can save
+ * its promotion (see "Disk failures" in conf/README.md).
  *
  * A primary with a new epoch has either won an election or taken the epoch without a vote
  * (epoch.c). An election never gives an epoch that another primary has. But two primaries on
