@@ -9,6 +9,7 @@
 #include "console/model/recovery.h"
 #include <math.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     SLEPT_MS = 15000, /* no merge for this long: we were suspended and may have missed anything */
@@ -37,6 +38,7 @@ struct model_shard_keys {
     char first_lacking_run_id[41]; /* which other consoles may have reported */
     struct model_event loss;
     int64_t missing;       /* keys; 0: `loss` has its text already */
+    int64_t added;         /* keys that the process has gained since then */
     int64_t missing_since; /* client_now() when the first such process was seen; 0: none was */
 };
 
@@ -175,6 +177,13 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
         struct model_shard_keys *had = lost_keys_of(model, shard->number);
         struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
+        if (strcmp(had->lacking_run_id, primary->run_id) != 0) {
+            /* If it has all keys after a second restart, the added ones may have been the same. */
+            if (node_id_equal(&had->primary, &primary->id) &&
+                primary->figures.keys < had->seen.keys)
+                had->seen.keys += had->added;
+            had->added = 0;
+        }
         if (!same && !had->is_outdated && shard->slot_count > 0 &&
             (strcmp(had->lacking_run_id, primary->run_id) == 0 ||
                 lost_keys_find_loss(model, shard, had, wall))) {
@@ -185,6 +194,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             if (had->missing_since == 0 ||
                 recovery_waits_for_loading_replica(model, shard->primary))
                 had->missing_since = now;
+            had->added = MAX(primary->figures.keys - (had->seen.keys - had->missing), 0);
             if (now - had->missing_since < LOST_KEYS_SETTLE_MS)
                 continue;
             struct model_event loss = lost_keys_describe_pending(model, shard);

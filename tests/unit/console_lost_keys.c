@@ -101,6 +101,19 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
 }
 
+Test(console_lost_keys, keys_written_between_two_quick_restarts_are_counted)
+{
+    static const char *const states[] = { "a\r\ndb0:keys=1200", "b\r\ndb0:keys=1000",
+        "b\r\ndb0:keys=21000", "c\r\ndb0:keys=1000" };
+    for (int i = 0; i < 4; i++) {
+        fake_cluster_say(model, 7001, scratch_printf("run_id:%s,expires=0\r\n", states[i]));
+        merge_at(40000 + 1000 * i);
+    }
+    merge_at(47000);
+    const char *text = fake_cluster_finding(model, "keys-lost")->text;
+    cr_expect_not_null(strstr(text, "20,200 of 21,200"), "%s", text);
+}
+
 /* The first merge after the suspension still has the old figures. */
 Test(console_lost_keys, deletions_while_the_console_is_suspended_are_no_loss)
 {
