@@ -281,6 +281,19 @@ static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
     return keys > data_set_count_keys() ? "has more keys" : NULL;
 }
 
+/* The name comes from the file's time, so that a further restart finds the same link. */
+static bool rdb_copy_link(const char *path, const struct stat *status, char name[RDB_COPY_NAME_MAX])
+{
+    for (int64_t unix_ms = clock_ms_of(status->st_mtim);; unix_ms++) {
+        struct stat taken;
+        rdb_copy_name(name, unix_ms);
+        if (lstat(name, &taken) != 0)
+            return errno == ENOENT && (link(path, name) == 0 || rename(path, name) == 0);
+        if (stat(name, &taken) == 0 && taken.st_ino == status->st_ino)
+            return true;
+    }
+}
+
 /* The position is left out: the node may reach that offset again with other writes. */
 static void rdb_copy_report_kept(const char *name)
 {
@@ -307,8 +320,7 @@ void rdb_copy_keep_newer_dump(void)
     const char *reason =
         stat(path, &status) == 0 ? rdb_copy_find_reason(path, clock_ms_of(status.st_mtim)) : NULL;
     if (reason) {
-        rdb_copy_name(name, clock_ms_of(status.st_mtim));
-        bool is_kept = link(path, name) == 0 || errno == EEXIST || rename(path, name) == 0;
+        bool is_kept = rdb_copy_link(path, &status, name);
         log_write(LOG_WARNING,
             "The append-only file was loaded, but may be outdated: %s %s. %s %s. If keys are "
             "missing that were not deleted on purpose, use slotctl restore --missing with that "

@@ -139,10 +139,11 @@ Test(last_copy_files, a_newer_dump_is_kept_if_it_cannot_be_read, VARIANT_TEST)
     time_t later = time(NULL) + 2; /* file times are coarse */
     file_write_text(dump, unreadable);
     cr_assert_eq(utime(dump, &(struct utimbuf){ later, later }), 0);
+    file_write_text(scratch_printf("%s.replaced-%lld000", dump, (long long)later), "another copy");
     node_restart(node);
     node_expect(node, "OK", "SAVE");
-    cr_assert_eq(count_copies(node), 1, "%s", node_log(node));
-    const char *copy = scratch_printf("%s.replaced-%lld000", dump, (long long)later);
+    cr_assert_eq(count_copies(node), 2, "%s", node_log(node));
+    const char *copy = scratch_printf("%s.replaced-%lld001", dump, (long long)later);
     cr_expect_str_eq(file_read(copy, NULL), unreadable);
 }
 
