@@ -493,7 +493,8 @@ bool aof_files_make_empty(struct aof_files *files, const char *name, bool rdb, s
 static bool aof_files_need_upgrade(struct aof_files *files, const struct aof_manifest *manifest)
 {
     struct stat status;
-    if (fstatat(files->dir_fd, files->filename, &status, 0) != 0 || !S_ISREG(status.st_mode))
+    if (fstatat(files->dir_fd, files->filename, &status, 0) == 0 ? !S_ISREG(status.st_mode)
+                                                                 : errno == ENOENT)
         return false;
     if (files->fd < 0 || manifest->count == 0)
         return true;

@@ -262,14 +262,20 @@ static const char *rdb_copy_compare_offsets(const struct origin *origin, bool is
 }
 
 /* Why the RDB file may have writes that the append-only file lacks; NULL: there is no sign of that.
- * The file's time alone is no such sign, because a shutdown saves it last. */
-static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
+ * The file's time alone is no such sign, because a shutdown saves it last. Sets *status if it
+ * can be read. */
+static const char *rdb_copy_find_reason(const char *path, struct stat *status)
 {
+    static const char unreadable[] = "could be newer, and slotd can't read it";
+    if (stat(path, status) != 0)
+        return errno == ENOENT ? NULL : unreadable;
+    int64_t modified_ms = clock_ms_of(status->st_mtim);
     bool is_newer = modified_ms > data_set_current_ms();
     struct origin origin;
     struct error ignored;
     uint64_t keys = 0;
-    origin_read(path, &origin);
+    if (!origin_read(path, &origin) && is_newer)
+        return unreadable;
     if (is_newer && origin.aof == ORIGIN_AOF_OFF && origin.created >= data_set_named_time())
         return "was saved later, while the append-only file was disabled or incomplete";
     const char *reason = rdb_copy_compare_offsets(&origin, is_newer);
@@ -277,7 +283,7 @@ static const char *rdb_copy_find_reason(const char *path, int64_t modified_ms)
         return reason;
     /* The number of keys precedes each database, so with several, the whole file must be read. */
     if (!data_set_check_rdb(path, data_set_count_databases() > 1, &keys, &ignored))
-        return "could be newer, and slotd can't read it";
+        return unreadable;
     return keys > data_set_count_keys() ? "has more keys" : NULL;
 }
 
@@ -316,9 +322,8 @@ static void rdb_copy_report_kept(const char *name)
 void rdb_copy_keep_newer_dump(void)
 {
     char *path = config_text(CONFIG_DBFILENAME), name[RDB_COPY_NAME_MAX];
-    struct stat status;
-    const char *reason =
-        stat(path, &status) == 0 ? rdb_copy_find_reason(path, clock_ms_of(status.st_mtim)) : NULL;
+    struct stat status = { .st_mtim.tv_sec = clock_unix_ms() / 1000 };
+    const char *reason = rdb_copy_find_reason(path, &status);
     if (reason) {
         bool is_kept = rdb_copy_link(path, &status, name);
         log_write(LOG_WARNING,
