@@ -259,7 +259,9 @@ static bool aof_files_check_unlisted(const struct aof_files *files, struct error
            error_set(error,
                "the directory %s contains parts of an append-only file, such as %s, but the "
                "manifest %s.manifest is missing. Restore the manifest, or move the directory away "
-               "to start without the data",
+               "to start without the data. After a crash in the first rewrite, create the manifest "
+               "with the line \"file NAME seq 1 type b\" for the base file, and the same with "
+               "\"type i\" for any incr file",
                files->dirname, name, files->filename);
 }
 
