@@ -321,12 +321,25 @@ static bool interrupted_moves_only_to(const json_t *about, const struct node_id 
     return moves > 0;
 }
 
-void interrupted_forget_moves_to(const struct node_id *id)
+/* Whether a former replica of the node has slots now. */
+static bool interrupted_has_successor(
+    const json_t *about, const struct model *model, const struct node_id *id)
+{
+    const json_t *replicas = json_object_get(json_object_get(about, "nodes"), id->text);
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->slot_count > 0 &&
+            operation_about_has(replicas, model->nodes[i]->id.text))
+            return true;
+    return false;
+}
+
+void interrupted_forget_moves_to(const struct model *model, const struct node_id *id)
 {
     struct operation_entries entries;
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
-        if (!entries.items[i].running && interrupted_moves_only_to(entries.items[i].about, id))
+        if (!entries.items[i].running && interrupted_moves_only_to(entries.items[i].about, id) &&
+            !interrupted_has_successor(entries.items[i].about, model, id))
             interrupted_forget(&entries.items[i]);
     operation_file_free_all(&entries);
 }

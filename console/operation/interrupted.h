@@ -31,8 +31,9 @@ struct model_lost_target interrupted_find_lost_target(const struct model *model)
 /* False if there is such a target. The error says how to recover it. */
 bool interrupted_check_lost_target(
     const struct model *model, struct model_lost_target target, struct error *error);
-/* Forgets the operations whose only target has left the cluster without any keys. */
-void interrupted_forget_moves_to(const struct node_id *id);
+/* Forgets the operations whose only target has left the cluster without any keys, and without a
+ * successor. */
+void interrupted_forget_moves_to(const struct model *model, const struct node_id *id);
 /* Whether keys that the operation has moved may have been lost with their target, before a replica
  * had them. If so, sets the warning. */
 bool interrupted_may_have_lost_keys(

@@ -151,7 +151,7 @@ static void step_setup_replicate(struct operation *operation, const struct plan_
 static void step_setup_on_emptied(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    interrupted_forget_moves_to(&operation->plan.nodes[node].id);
+    interrupted_forget_moves_to(operation->options.model, &operation->plan.nodes[node].id);
     if (!reply_is_ok(reply)) {
         operation->may_keep_files = operation->plan.kind == PLAN_REMOVE;
         step_log(operation,

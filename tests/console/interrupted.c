@@ -93,6 +93,22 @@ static void killed_reshard_is_finished_or_taken_back(void)
 
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
+Test(console_interrupted, a_move_outlasts_the_removal_of_its_former_target, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    int port = cluster_first_port(cluster), target = node_port(cluster->nodes[2]);
+    node_expect(
+        cluster->nodes[0], "OK", "ACL SETUSER default -cluster|setslot -cluster|migrateslots");
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-299,5461", port, target), 1, "%s",
+        slotctl_output);
+    node_expect(cluster->nodes[0], "OK", "ACL SETUSER default +@all");
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, target), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, 30000);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, target), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), cluster->nodes[5]);
+}
+
 Test(console_interrupted, undo_is_not_offered_if_the_keys_cannot_return, LONG_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
