@@ -233,17 +233,36 @@ static bool aof_files_read_whole(int fd, struct buffer *text)
     return count >= 0;
 }
 
+/* The seq of a file with the name PREFIX.SEQ`suffix`; 0 for any other name. */
+static int64_t aof_files_parse_seq(
+    const struct aof_files *files, const char *name, const char *suffix)
+{
+    size_t prefix = strlen(files->filename);
+    char *end;
+    if (strncmp(name, files->filename, prefix) != 0 || name[prefix] != '.')
+        return 0;
+    int64_t seq = strtoll(name + prefix + 1, &end, 10);
+    return strcmp(end, suffix) == 0 ? seq : 0;
+}
+
+/* Whether the name is that of a base or an increment of this node. Nodes with another
+ * appendfilename may share the directory. The base from a Redis before version 7 has no suffix. */
+static bool aof_files_is_part(const struct aof_files *files, const char *name)
+{
+    return strcmp(name, files->filename) == 0 ||
+           aof_files_parse_seq(files, name, ".base.rdb") > 0 ||
+           aof_files_parse_seq(files, name, ".base.aof") > 0 ||
+           aof_files_parse_seq(files, name, ".incr.aof") > 0;
+}
+
 /* Whether the directory has a part of an append-only file with data in it, and the name of one. */
 static bool aof_files_find_part(const struct aof_files *files, char name[AOF_NAME_MAX + 1])
 {
     DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    size_t prefix = strlen(files->filename);
     bool found = false;
     for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
         snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
-        found = strncmp(name, files->filename, prefix) == 0 && name[prefix] == '.' &&
-                (strstr(name, ".base.") || strstr(name, ".incr.")) &&
-                aof_files_size(files, name) > EMPTY_RDB_LEN;
+        found = aof_files_is_part(files, name) && aof_files_size(files, name) > EMPTY_RDB_LEN;
     }
     if (folder)
         closedir(folder);
@@ -263,18 +282,6 @@ static bool aof_files_check_unlisted(const struct aof_files *files, struct error
                "with the line \"file NAME seq 1 type b\" for the base file, and the same with "
                "\"type i\" for any incr file",
                files->dirname, name, files->filename);
-}
-
-/* The seq of a file with the name PREFIX.SEQ`suffix`; 0 for any other name. */
-static int64_t aof_files_parse_seq(
-    const struct aof_files *files, const char *name, const char *suffix)
-{
-    size_t prefix = strlen(files->filename);
-    char *end;
-    if (strncmp(name, files->filename, prefix) != 0 || name[prefix] != '.')
-        return 0;
-    int64_t seq = strtoll(name + prefix + 1, &end, 10);
-    return strcmp(end, suffix) == 0 ? seq : 0;
 }
 
 /* Whether the directory has such a file with a seq above that of `last` (NULL: with any), and with
@@ -310,6 +317,11 @@ static bool aof_files_check_complete(
         has_later_base ? base != NULL
                        : !aof_files_find_later(files, manifest,
                              aof_manifest_last_increment(manifest), ".incr.aof", SELECT_MAX, name);
+    if (base == NULL && aof_files_size(files, files->filename) > 0 &&
+        !aof_manifest_has_name(manifest, files->filename)) {
+        snprintf(name, sizeof name, "%s", files->filename);
+        is_complete = false;
+    }
     return is_complete ||
            error_set(error,
                "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "

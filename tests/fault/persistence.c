@@ -427,6 +427,29 @@ Test(persistence, aof_that_was_not_loaded_is_kept_when_a_new_one_begins)
     }
 }
 
+Test(persistence, base_from_an_old_server_is_protected_like_any_other, VARIANT_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server deletes it");
+    struct node *node = node_start("");
+    node_stop(node);
+    file_write_text(node_path(node, "appendonly.aof"), "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n");
+    node_add_config(node, "appendonly yes\n");
+    node_restart(node);
+    node_stop(node);
+    const char *path = node_path(node, "appendonlydir/appendonly.aof.manifest"),
+               *whole = file_read(path, NULL);
+    file_write_text(path, strchr(whole, '\n') + 1);
+    node_expect_refusal(node, "appendonly.aof contains data");
+    unlink(path);
+    node_expect_refusal(node, "manifest is missing");
+    file_write_text(path, whole);
+    node_add_config(node, "appendonly no\n");
+    node_restart(node);
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    cr_expect(node_log_has(node, "appenddirname appendonlydir.replaced-"), "%s", node_log(node));
+}
+
 Test(persistence, manifest_that_has_lost_a_line_is_refused)
 {
     if (!server_is_slotd())
