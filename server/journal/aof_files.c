@@ -277,7 +277,7 @@ static bool aof_files_check_unlisted(const struct aof_files *files, struct error
     return !aof_files_find_part(files, name) ||
            error_set(error,
                "the directory %s contains parts of an append-only file, such as %s, but the "
-               "manifest %s.manifest is missing. Restore the manifest, or move the directory away "
+               "manifest %s.manifest is missing. Restore the manifest, or move these files away "
                "to start without the data. After a crash in the first rewrite, create the manifest "
                "with the line \"file NAME seq 1 type b\" for the base file, and the same with "
                "\"type i\" for any incr file",
@@ -368,7 +368,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
         aof_files_error(files, name, "cannot read the manifest", error);
     } else if (!aof_manifest_parse(buffer_bytes(&text), manifest, error)) {
         good = error_prefix(error,
-            "the manifest %s/%s is damaged; restore it, or move the directory away to start "
+            "the manifest %s/%s is damaged; restore it, or move it and its files away to start "
             "without the data",
             files->dirname, name);
     } else if (!aof_files_check_complete(files, manifest, error) ||
@@ -392,6 +392,29 @@ bool aof_files_read_once(
     return files->manifest_read;
 }
 
+/* Moves this node's files to the directory `to`. The manifest is last, so that a start after a crash
+ * notices the missing files. False: errno says why. */
+static bool aof_files_move_own(const struct aof_files *files, int to)
+{
+    DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!folder)
+        return false;
+    char *manifest = aof_files_manifest_name(files);
+    bool good = true;
+    for (struct dirent *entry; good && (entry = readdir(folder)) != NULL;)
+        good = !aof_files_is_part(files, entry->d_name) ||
+               renameat(files->fd, entry->d_name, to, entry->d_name) == 0;
+    const char *others[] = { files->temporary_increment, manifest };
+    for (size_t i = 0; good && i < sizeof others / sizeof *others; i++)
+        good = renameat(files->fd, others[i], to, others[i]) == 0 || errno == ENOENT;
+    good = good && fsync(to) == 0;
+    int saved = errno;
+    free(manifest);
+    closedir(folder);
+    errno = saved;
+    return good;
+}
+
 bool aof_files_keep_unread(
     struct aof_files *files, char name[AOF_NAME_MAX + 1], struct error *error)
 {
@@ -405,14 +428,22 @@ bool aof_files_keep_unread(
         return true;
     snprintf(
         name, AOF_NAME_MAX + 1, "%.230s.replaced-%lld", files->dirname, (long long)clock_unix_ms());
-    if (renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
-        return error_set(error,
-            "cannot rename the directory %s/%s, whose append-only file was not loaded at startup: "
-            "%s. Move its files away first",
-            files->dir, files->dirname, strerror(errno));
-    close(files->fd);
-    files->fd = -1;
-    return true;
+    struct aof_files kept = {
+        .dir = files->dir, .dirname = name, .dir_fd = files->dir_fd, .fd = -1
+    };
+    if (!aof_files_enter(&kept, true, error))
+        return false;
+    bool good = aof_files_move_own(files, kept.fd);
+    if (!good) {
+        error_set(error,
+            "the append-only file in %s/%s was not loaded at startup, and cannot be moved to %s: "
+            "%s. "
+            "Move the files %s* away first",
+            files->dir, files->dirname, name, strerror(errno), files->filename);
+        unlinkat(files->dir_fd, name, AT_REMOVEDIR); /* if it is empty */
+    }
+    close(kept.fd);
+    return good;
 }
 
 /* Creates or replaces a file with these bytes, on disk when it returns. errno tells of a
