@@ -352,6 +352,18 @@ static bool aof_files_check_history(
                files->filename, files->dirname, orphan->name);
 }
 
+/* A manifest that was written by hand may list the file that each start deletes. */
+static bool aof_files_check_temporary(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+{
+    const char *name = files->temporary_increment;
+    return name == NULL || !aof_manifest_has_name(manifest, name) ||
+           error_set(error,
+               "the manifest lists the temporary file %s/%s. Rename that file to %s.SEQ.incr.aof, "
+               "with its seq as SEQ, and change the manifest accordingly",
+               files->dirname, name, files->filename);
+}
+
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     *manifest = (struct aof_manifest){ 0 };
@@ -372,6 +384,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
             "without the data",
             files->dirname, name);
     } else if (!aof_files_check_complete(files, manifest, error) ||
+               !aof_files_check_temporary(files, manifest, error) ||
                !aof_files_check_history(files, manifest, error)) {
         aof_manifest_free(manifest);
         *manifest = (struct aof_manifest){ 0 };

@@ -476,6 +476,8 @@ Test(persistence, manifest_that_has_lost_a_line_is_refused)
         cr_expect(strstr(node_expect_refusal(node, NULL),
             line == 0 ? "2.base.rdb as history" : "2.incr.aof as history"));
     }
+    file_write_text(path, scratch_printf("%sfile temp-appendonly.aof.incr seq 3 type i\n", whole));
+    node_expect_refusal(node, "lists the temporary file");
     file_write_text(path, whole);
     node_restart(node);
     node_expect(node, "20", "DBSIZE");
