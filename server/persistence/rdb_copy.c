@@ -22,7 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { NEWEST_COPIES = 3 }; /* that are kept */
+enum { NEWEST_COPIES = 3 /* that are kept */, TIME_DIGITS = 13 };
 
 /* ---- INFO ---- */
 
@@ -99,11 +99,12 @@ static char *rdb_copy_prefix(void)
 static void rdb_copy_name(char name[RDB_COPY_NAME_MAX], int64_t unix_ms)
 {
     char *prefix = rdb_copy_prefix();
-    snprintf(name, RDB_COPY_NAME_MAX, "%s.replaced-%lld", prefix, (long long)unix_ms);
+    snprintf(
+        name, RDB_COPY_NAME_MAX, "%s.replaced-%0*lld", prefix, TIME_DIGITS, (long long)unix_ms);
     free(prefix);
 }
 
-/* The files of rdb_copy_save whose names end with this glob pattern, oldest first. The
+/* The files of rdb_copy_save whose names have this suffix after the time, oldest first. The
  * caller frees them with globfree. */
 static glob_t rdb_copy_find_all(const char *end)
 {
@@ -112,7 +113,10 @@ static glob_t rdb_copy_find_all(const char *end)
     char *prefix = rdb_copy_prefix();
     for (const char *at = prefix; *at; at++)
         buffer_printf(&pattern, "\\%c", *at);
-    buffer_printf(&pattern, ".replaced-%s", end);
+    buffer_append_text(&pattern, ".replaced-");
+    for (int i = 0; i < TIME_DIGITS; i++)
+        buffer_append_text(&pattern, "[0-9]");
+    buffer_append_text(&pattern, end);
     buffer_terminate(&pattern);
     glob(pattern.data, 0, NULL, &copies);
     buffer_free(&pattern);
@@ -124,7 +128,7 @@ static glob_t rdb_copy_find_all(const char *end)
  * previous copy is from the same millisecond. */
 static void rdb_copy_name_new(char name[RDB_COPY_NAME_MAX])
 {
-    glob_t copies = rdb_copy_find_all("*[0-9]");
+    glob_t copies = rdb_copy_find_all("");
     int64_t unix_ms = clock_unix_ms(), taken;
     for (size_t i = 0; i < copies.gl_pathc; i++)
         if (number_parse(bytes_of(strrchr(copies.gl_pathv[i], '-') + 1), &taken) &&
@@ -153,7 +157,7 @@ static size_t rdb_copy_find_largest(const glob_t *files)
  * as large as every newer one stays, too. The sizes of such copies form a geometric series. */
 static void rdb_copy_remove_old(const char *newest)
 {
-    glob_t copies = rdb_copy_find_all("*[0-9]");
+    glob_t copies = rdb_copy_find_all("");
     size_t largest = rdb_copy_find_largest(&copies);
     off_t newer = 0; /* the size of the largest newer copy that stays */
     for (size_t i = copies.gl_pathc; i-- > 1;) {
@@ -171,7 +175,7 @@ static void rdb_copy_remove_old(const char *newest)
 
 void rdb_copy_remove_rests(void)
 {
-    glob_t copies = rdb_copy_find_all("*[0-9]" RDB_FILE_SUFFIX);
+    glob_t copies = rdb_copy_find_all(RDB_FILE_SUFFIX);
     for (size_t i = 0; i < copies.gl_pathc; i++)
         unlink(copies.gl_pathv[i]);
     globfree(&copies);
