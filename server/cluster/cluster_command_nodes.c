@@ -129,7 +129,7 @@ bool cluster_failover(
         return error_set(error,
             "ERR This replica has never completed a synchronization with its master. Wait "
             "until INFO replication shows master_link_status:up. CLUSTER FAILOVER TAKEOVER "
-            "works now, but loses all data that only the master has");
+            "works now, but replaces the data of the master and of all its other replicas");
     if (how == CLUSTER_FAILOVER_PLAIN && (cluster->host.has_unsaved_conf(cluster->host.context) ||
                                              !cluster->host.can_save(cluster->host.context)))
         return error_set(error, "ERR This replica can't save its cluster configuration file");

@@ -83,7 +83,8 @@ static void primary_check_log_doubt(enum lost_data lost, int64_t left_ms, const 
                  "those writes";
     log_write(LOG_WARNING,
         "To keep its data, this replica delays synchronization for %d seconds%s: %s. %s, run "
-        "CLUSTER FAILOVER TAKEOVER on this replica",
+        "CLUSTER FAILOVER TAKEOVER on this replica, unless another one has a higher replication "
+        "offset: see slotctl check",
         (int)(left_ms / 1000), stands ? " and tries to take over" : "", why->text, advice);
 }
 
