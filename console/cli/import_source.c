@@ -424,11 +424,13 @@ static void import_check_field_expiry(struct import *import, const char *info)
     int format = slotd ? import_has_valkey_format(import) : valkey;
     for (int i = 0; i < (int)model->node_count; i++) {
         const char *version = model->nodes[i]->figures.version;
-        char advice[100] = "";
+        char advice[120] = "";
         if (model->nodes[i]->slot_count == 0 || model_version_reads(version, writers[format]))
             continue;
         if (slotd && model_version_reads(version, writers[!format]))
-            snprintf(advice, sizeof advice, " unless you set rdb-format to %s on the source",
+            snprintf(advice, sizeof advice,
+                " unless you set rdb-format to %s on the source, whose replicas must be able to "
+                "read that format",
                 formats[!format]);
         error_set(&import->unreadable,
             "the source has hashes with field expiry, which %s (%s) will refuse%s",

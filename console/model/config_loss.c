@@ -159,6 +159,23 @@ static struct finding_text config_loss_describe_files(
     return text;
 }
 
+static struct finding_text config_loss_describe_format(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; strcmp(directive, "rdb-format") == 0 && i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *value = json_string_value(json_object_get(to, node->primary.text));
+        if (node->replica && value != NULL && strcasecmp(value, "valkey") == 0 &&
+            !model_version_reads(node->figures.version, MODEL_VALKEY_FORMAT))
+            text_print(text.text, sizeof text.text,
+                "replica %s (%s) can't read that format, so its next full sync could leave it "
+                "without keys",
+                finding_node_name(model, i).text, node->figures.version);
+    }
+    return text;
+}
+
 struct finding_text config_loss_describe(
     const struct model *model, const char *directive, const json_t *to)
 {
@@ -167,6 +184,8 @@ struct finding_text config_loss_describe(
         text = config_loss_describe_election(model, directive, to);
     if (text.text[0] == '\0')
         text = config_loss_describe_files(model, directive, to);
+    if (text.text[0] == '\0')
+        text = config_loss_describe_format(model, directive, to);
     if (text.text[0] == '\0')
         text = config_loss_describe_evictions(model, directive, to, false);
     return text.text[0] != '\0' ? text : config_loss_describe_evictions(model, directive, to, true);

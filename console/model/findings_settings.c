@@ -88,7 +88,8 @@ static bool findings_find_older_replicas(
         if (primary == MODEL_NOBODY || !finding_has_figures(node) || !node->figures.link_up)
             continue;
         const char *own = node->figures.version, *its = model->nodes[primary]->figures.version;
-        if (model_version_reads(own, its) || model_version_adapts_sync(its, own))
+        if (model_version_reads_node(own, model->nodes[primary]) ||
+            model_version_adapts_sync(its, own))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
             "replica %s (%s) may be unable to read the RDB format of its primary %s (%s): its next "
@@ -96,7 +97,10 @@ static bool findings_find_older_replicas(
             finding_node_name(model, i).text, own, finding_node_name(model, primary).text, its);
         finding->severity = FINDING_WARNING;
         finding->clients = "a failover to this replica could then lose the keys of its shard";
-        finding_advise(finding, "upgrade it to the server that its primary runs, or replace it");
+        finding_advise(finding, "%supgrade it to the server that its primary runs, or replace it",
+            model_node_has_valkey_format(model->nodes[primary])
+                ? "set rdb-format to redis on its primary, "
+                : "");
         recovery_backup_advise_first(finding, model, primary);
         return true;
     }

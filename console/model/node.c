@@ -176,10 +176,22 @@ bool model_version_reads(const char *version, const char *other)
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 
+bool model_node_has_valkey_format(const struct model_node *node)
+{
+    return model_node_is_slotd(node) &&
+           strcmp(node->settings.values[SETTING_RDB_FORMAT], "valkey") == 0;
+}
+
+bool model_version_reads_node(const char *version, const struct model_node *other)
+{
+    return model_version_reads(version,
+        model_node_has_valkey_format(other) ? MODEL_VALKEY_FORMAT : other->figures.version);
+}
+
 bool model_node_reads(const struct model_node *node, const struct model_node *other)
 {
     return !model_node_lacks_json(node, other) &&
-           model_version_reads(node->figures.version, other->figures.version);
+           model_version_reads_node(node->figures.version, other);
 }
 
 /* Since 9.1, Valkey sends an older replica the format of its version, unless the data needs a newer

@@ -323,7 +323,7 @@ static bool operation_about_can_take_back(
 {
     const char *own = model->nodes[source]->figures.version,
                *other = model->nodes[holder]->figures.version;
-    if (!model_version_reads(own, other))
+    if (!model_version_reads_node(own, model->nodes[holder]))
         return error_set(why, "%s (%s) may be unable to read the keys of %s (%s)",
             finding_node_name(model, source).text, own, finding_node_name(model, holder).text,
             other);

@@ -98,7 +98,7 @@ static void plan_risks_note_older_target(
     static const char risk[] = "the move stops at the first key";
     const struct model_node *target = model->nodes[to], *source = model->nodes[from];
     if (!model_node_reads(target, source) && !model_node_lacks_json(target, source) &&
-        strstr(plan->notes, risk) == NULL)
+        !model_node_has_valkey_format(source) && strstr(plan->notes, risk) == NULL)
         plan_note(plan,
             "warning: %s (%s) may be unable to read any key of %s (%s). In that case, %s, and you "
             "can't finish or undo it until you restart the target manually with a compatible "
@@ -107,22 +107,16 @@ static void plan_risks_note_older_target(
             finding_node_name(model, from).text, source->figures.version, risk);
 }
 
-/* Once a hash field has an expiry, all DUMP payloads have the version of Valkey 9. */
-static bool plan_risks_lacks_rdb_format(
-    const struct model_node *node, const struct model_node *source)
-{
-    return strcmp(source->settings.values[SETTING_RDB_FORMAT], "valkey") == 0 &&
-           !model_version_reads(node->figures.version, "valkey 9.0");
-}
-
 static void plan_risks_note_rdb_format(
     struct plan *plan, const struct model *model, int to, int from)
 {
     static const char risk[] = "has rdb-format valkey";
     const struct model_node *target = model->nodes[to], *source = model->nodes[from];
-    if (plan_risks_lacks_rdb_format(target, source) && strstr(plan->notes, risk) == NULL)
+    if (model_node_has_valkey_format(source) &&
+        !model_version_reads_node(target->figures.version, source) &&
+        strstr(plan->notes, risk) == NULL)
         plan_note(plan,
-            "warning: %s %s, which %s (%s) can't read. If any hash field has an expiry, no key can "
+            "warning: %s %s, which %s (%s) can't read. No key can "
             "be moved until you run CONFIG SET rdb-format redis on the source",
             finding_node_name(model, from).text, risk, finding_node_name(model, to).text,
             target->figures.version);
@@ -194,7 +188,7 @@ static bool plan_risks_check_lost_followers(const struct plan *plan, const struc
         const struct model_node *node = model->nodes[n];
         const char *version = plan_risks_guess_version(node, source);
         if (node->shard == source->shard && model_node_is_lost(node) &&
-            !model_version_reads(version, target->figures.version) &&
+            !model_version_reads_node(version, target) &&
             !model_version_adapts_sync(target->figures.version, version))
             return error_set(error,
                 "%s (probably %s) is down, and could become a replica of %s (%s) when it returns. "
@@ -206,21 +200,14 @@ static bool plan_risks_check_lost_followers(const struct plan *plan, const struc
     return true;
 }
 
-static bool plan_risks_reads_payloads(
-    const struct model_node *node, const struct model_node *source)
-{
-    return model_version_reads(node->figures.version, source->figures.version) &&
-           !plan_risks_lacks_rdb_format(node, source);
-}
-
 /* The target passes the source's DUMP payloads on to its replicas. A target that can't read them
  * stops the move, but a replica skips them, and still appears to be in sync. */
 static bool plan_risks_skips_payloads(const struct model_node *replica,
     const struct model_node *target, const struct model_node *source)
 {
-    bool may_get_them = plan_risks_reads_payloads(target, source) ||
+    bool may_get_them = model_version_reads_node(target->figures.version, source) ||
                         !model_version_reads(replica->figures.version, target->figures.version);
-    return may_get_them && !plan_risks_reads_payloads(replica, source);
+    return may_get_them && !model_version_reads_node(replica->figures.version, source);
 }
 
 /* Whether a node has the databases of `to`, and can store all that the plan moves there. */
@@ -315,7 +302,7 @@ bool plan_risks_check_payloads(const struct model *model, int to, int from, stru
                 finding_node_name(model, n).text, node->figures.version,
                 finding_node_name(model, to).text, finding_node_name(model, from).text,
                 source->figures.version,
-                plan_risks_lacks_rdb_format(node, source) ? " with rdb-format valkey" : "");
+                model_node_has_valkey_format(source) ? " with rdb-format valkey" : "");
     }
     return true;
 }

@@ -443,7 +443,7 @@ static void step_conflict_advise_on_version(
     const char *source = step_node_name(operation, operation->move->source),
                *target = step_node_name(operation, operation->move->target);
     const struct model_node *known = step_node_in_model(operation, operation->move->source);
-    if (known != NULL && strcmp(known->settings.values[SETTING_RDB_FORMAT], "valkey") == 0)
+    if (known != NULL && model_node_has_valkey_format(known))
         snprintf(text, size,
             "%s can't read the data format of %s. To finish or undo the move, first run CONFIG SET "
             "rdb-format redis on %s; change it back after the move",

@@ -608,3 +608,15 @@ Test(loss_reports, a_refusal_says_how_many_keys_are_at_stake, CASE_TEST)
                   slotctl_printed("last seen with 900 keys), and will delete"),
         "%s", slotctl_output);
 }
+
+Test(loss_reports, a_format_that_a_replica_cannot_read_is_a_warning, CASE_TEST)
+{
+    cluster = cluster_start_mixed(2, 1, 1, "repl-diskless-sync-delay 0\n");
+    int port = cluster_first_port(cluster);
+    const char *line =
+        scratch_printf("-p %d --yes config set rdb-format valkey --at %d", port, port);
+    cr_expect(slotctl("%s", line) != 0 && slotctl_printed("can't read that format"), "%s",
+        slotctl_output);
+    cr_assert_eq(slotctl("%s --accept-loss", line), 0, "%s", slotctl_output);
+    expect_found(port, "versions-differ", "warning", "next full sync");
+}
