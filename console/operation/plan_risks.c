@@ -122,6 +122,21 @@ static void plan_risks_note_rdb_format(
             target->figures.version);
 }
 
+/* INFO shows whether any hash field has an expiry, but neither where, nor the types of keys. */
+static void plan_risks_note_types(struct plan *plan, const struct model *model, int to, int from)
+{
+    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
+    bool lacks_expiry = source->figures.expiring_hashes > 0 &&
+                        !model_node_has_valkey_format(source) &&
+                        !model_version_reads(target->figures.version, "redis 7.4");
+    if (model_node_reads_only_some(target, source) && (lacks_expiry || model_node_is_slotd(target)))
+        plan_note(plan,
+            "%s can't read %s: if these slots have one, the move stops there, and can't be "
+            "finished or undone until that is resolved",
+            finding_node_name(model, to).text,
+            lacks_expiry ? "the source's hashes with field expiry" : "vector sets");
+}
+
 /* Between slotd and other servers, it depends on the data. */
 static void plan_risks_note_replicas(struct plan *plan, const struct model *model, int to, int from)
 {
@@ -148,6 +163,7 @@ void plan_risks_note_formats(struct plan *plan, const struct model *model)
         plan_risks_note_snapshot(plan, model, &move);
         plan_risks_note_older_target(plan, model, move.to, move.from);
         plan_risks_note_rdb_format(plan, model, move.to, move.from);
+        plan_risks_note_types(plan, model, move.to, move.from);
         plan_risks_note_replicas(plan, model, move.to, move.from);
     }
 }

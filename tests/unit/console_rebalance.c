@@ -205,6 +205,21 @@ Test(console_rebalance, the_plan_warns_if_the_target_cannot_read_the_rdb_format,
     expect_plan_text_with(&plan, "7001 has rdb-format valkey, which 7002");
 }
 
+Test(console_rebalance, the_plan_names_types_that_the_target_cannot_read, VARIANT_TEST)
+{
+    new_cluster("0-5460", "10923-16383");
+    set_version(7001, "slotd 1.0.0");
+    set_version(7002, "redis 7.0.15");
+    cr_assert(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    cr_expect_null(strstr(plan.notes, "7002 can't read"), "%s", plan.notes);
+    model->nodes[fake_cluster_find(model, 7001)]->figures.expiring_hashes = 1;
+    cr_assert(rebalance(NULL, "7001=0.5", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "7002 can't read the source's hashes with field expiry");
+    set_version(7002, "redis 8.6.2");
+    cr_assert(rebalance(NULL, "7002=0.5", NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "7001 can't read vector sets");
+}
+
 Test(console_rebalance, no_keys_move_to_a_shard_whose_replica_cannot_read_them)
 {
     new_cluster("0-5460", "10923-16383");
