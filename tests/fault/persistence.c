@@ -152,7 +152,7 @@ Test(persistence, aof_with_converted_line_ends_is_refused)
     char *path = aof_file(node);
     cr_assert_eq(shell_run(10000, NULL, "sed -i 's/\\r$//' '%s'", path), 0);
     long size = file_size(path);
-    node_expect_refusal(node, "offset 0");
+    cr_expect(strstr(node_expect_refusal(node, NULL), "offset 0"), "%s", node_log(node));
     cr_expect_eq(file_size(path), size, "the file was changed");
 }
 
@@ -443,9 +443,10 @@ Test(persistence, base_from_an_old_server_is_protected_like_any_other, VARIANT_T
     const char *path = node_path(node, "appendonlydir/appendonly.aof.manifest"),
                *whole = file_read(path, NULL);
     file_write_text(path, strchr(whole, '\n') + 1);
-    node_expect_refusal(node, "appendonly.aof contains data");
+    cr_expect(strstr(node_expect_refusal(node, NULL), "appendonly.aof contains data"), "%s",
+        node_log(node));
     unlink(path);
-    node_expect_refusal(node, "manifest is missing");
+    cr_expect(strstr(node_expect_refusal(node, NULL), "manifest is missing"), "%s", node_log(node));
     file_write_text(path, whole);
     node_add_config(node, "appendonly no\n");
     node_restart(node);
@@ -477,7 +478,8 @@ Test(persistence, manifest_that_has_lost_a_line_is_refused)
             line == 0 ? "2.base.rdb as history" : "2.incr.aof as history"));
     }
     file_write_text(path, scratch_printf("%sfile temp-appendonly.aof.incr seq 3 type i\n", whole));
-    node_expect_refusal(node, "lists the temporary file");
+    cr_expect(
+        strstr(node_expect_refusal(node, NULL), "lists the temporary file"), "%s", node_log(node));
     file_write_text(path, whole);
     node_restart(node);
     node_expect(node, "20", "DBSIZE");
