@@ -605,7 +605,7 @@ Test(console_takeover, a_replica_that_has_evicted_keys_does_not_take_over, CASE_
         "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1");
     wait_until(20000, (node_text(replica, "GET k1"), node_integer(replica, "DBSIZE") < 100));
     node_expect(replica, "OK", "CONFIG SET maxmemory 0 replica-ignore-maxmemory yes");
-    node_expect(primary, "OK", "SET new 1");
+    cluster_fill(cluster, "new", 10); /* an eviction that is under way may still take one */
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("would be lost"), "%s", slotctl_output);
@@ -614,7 +614,7 @@ Test(console_takeover, a_replica_that_has_evicted_keys_does_not_take_over, CASE_
         slotctl("-p %d --yes failover %d --takeover", port, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("--accept-loss"), "%s", slotctl_output);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
-    expect_found(port, "keys-lost", "problem", "of 1,001 keys");
+    expect_found(port, "keys-lost", "problem", "of 1,010 keys");
 }
 
 /* Redis keeps the dead source as the owner of the slots that it is importing, so it is down. */
