@@ -186,9 +186,11 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error)
         return false;
     if (kept[0] != '\0')
         log_write(LOG_WARNING,
-            "The append-only file in the directory %s was not loaded at startup. It was moved to "
-            "%s. To read it, start a standalone slotd on another port with the same "
-            "appendfilename, and with --save '' --appendonly yes --appenddirname %s",
+            "The append-only file in the directory %s was not loaded at startup. The directory was "
+            "renamed to %s. To read the data, copy it into an empty working directory, and start a "
+            "standalone slotd there with the same appendfilename and --appendonly yes "
+            "--appenddirname "
+            "%s",
             aof->files.dirname, kept, kept);
     atomic_store(&aof->first_rewrite, true);
     atomic_store(&aof->file_size, 0);

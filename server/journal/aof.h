@@ -95,7 +95,7 @@ bool aof_load(struct aof *aof, const struct aof_loader *loader, struct aof_load_
 bool aof_start(struct aof *aof, struct error *error);
 /* For CONFIG SET appendonly yes, and after a full sync: the AOF is on, but nothing is written
  * before aof_rewrite_begin. The old files stay as they are until aof_rewrite_finish. Files that
- * this process has neither loaded nor written are moved to a new directory. Uses the
+ * this process has neither loaded nor written are kept in a renamed directory. Uses the
  * directory that options.dir names now, and creates appenddirname if it is missing. Blocks. */
 bool aof_start_with_rewrite(struct aof *aof, struct error *error);
 /* Writes and fsyncs what the journal holds, then ends the writer's thread; aborts a rewrite that is

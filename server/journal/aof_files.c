@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -255,6 +256,12 @@ static bool aof_files_is_part(const struct aof_files *files, const char *name)
            aof_files_parse_seq(files, name, ".incr.aof") > 0;
 }
 
+static bool aof_files_may_have_data(const struct aof_files *files, const char *name)
+{
+    int64_t size = aof_files_size(files, name);
+    return size < 0 ? errno != ENOENT : size > EMPTY_RDB_LEN;
+}
+
 /* Whether the directory has a part of an append-only file with data in it, and the name of one. */
 static bool aof_files_find_part(const struct aof_files *files, char name[AOF_NAME_MAX + 1])
 {
@@ -262,7 +269,7 @@ static bool aof_files_find_part(const struct aof_files *files, char name[AOF_NAM
     bool found = false;
     for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
         snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
-        found = aof_files_is_part(files, name) && aof_files_size(files, name) > EMPTY_RDB_LEN;
+        found = aof_files_is_part(files, name) && aof_files_may_have_data(files, name);
     }
     if (folder)
         closedir(folder);
@@ -405,58 +412,60 @@ bool aof_files_read_once(
     return files->manifest_read;
 }
 
-/* Moves this node's files to the directory `to`. The manifest is last, so that a start after a crash
- * notices the missing files. False: errno says why. */
-static bool aof_files_move_own(const struct aof_files *files, int to)
+/* Whether the directory has a part with data, or the manifest lists such a file of any name. */
+static bool aof_files_have_data(struct aof_files *files)
 {
-    DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (!folder)
-        return false;
-    char *manifest = aof_files_manifest_name(files);
-    bool good = true;
-    for (struct dirent *entry; good && (entry = readdir(folder)) != NULL;)
-        good = !aof_files_is_part(files, entry->d_name) ||
-               renameat(files->fd, entry->d_name, to, entry->d_name) == 0;
-    const char *others[] = { files->temporary_increment, manifest };
-    for (size_t i = 0; good && i < sizeof others / sizeof *others; i++)
-        good = renameat(files->fd, others[i], to, others[i]) == 0 || errno == ENOENT;
-    good = good && fsync(to) == 0;
-    int saved = errno;
-    free(manifest);
-    closedir(folder);
-    errno = saved;
+    char part[AOF_NAME_MAX + 1];
+    struct aof_manifest manifest;
+    if (aof_files_find_part(files, part) || !aof_files_read(files, &manifest, NULL))
+        return true;
+    bool found = false;
+    for (size_t i = 0; i < manifest.count; i++)
+        found |= aof_files_may_have_data(files, manifest.files[i].name);
+    aof_manifest_free(&manifest);
+    return found;
+}
+
+/* Fails if the directory has an increment of another node, which would not find it again. */
+static bool aof_files_check_unshared(const struct aof_files *files, struct error *error)
+{
+    int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    bool good = folder || error_set(error, "%s", strerror(errno));
+    for (struct dirent *entry; good && folder && (entry = readdir(folder)) != NULL;) {
+        const char *name = entry->d_name;
+        if ((fnmatch("*.incr.aof", name, 0) == 0 || fnmatch("temp-*.incr", name, 0) == 0) &&
+            !aof_files_is_part(files, name) && strcmp(name, files->temporary_increment) != 0)
+            good = error_set(error, "%s may belong to another node", name);
+    }
+    if (folder)
+        closedir(folder);
     return good;
 }
 
 bool aof_files_keep_unread(
     struct aof_files *files, char name[AOF_NAME_MAX + 1], struct error *error)
 {
-    char part[AOF_NAME_MAX + 1];
+    struct error why = { "" };
     name[0] = '\0';
     if (files->manifest_read)
         return true;
     if (!aof_files_enter(files, false, error))
         return false;
-    if (files->fd < 0 || !aof_files_find_part(files, part))
+    if (files->fd < 0 || !aof_files_have_data(files))
         return true;
     snprintf(
         name, AOF_NAME_MAX + 1, "%.230s.replaced-%lld", files->dirname, (long long)clock_unix_ms());
-    struct aof_files kept = {
-        .dir = files->dir, .dirname = name, .dir_fd = files->dir_fd, .fd = -1
-    };
-    if (!aof_files_enter(&kept, true, error))
-        return false;
-    bool good = aof_files_move_own(files, kept.fd);
-    if (!good) {
-        error_set(error,
-            "the append-only file in %s/%s was not loaded at startup, and cannot be moved to %s: "
-            "%s. "
-            "Move the files %s* away first",
-            files->dir, files->dirname, name, strerror(errno), files->filename);
-        unlinkat(files->dir_fd, name, AT_REMOVEDIR); /* if it is empty */
-    }
-    close(kept.fd);
-    return good;
+    if (!aof_files_check_unshared(files, &why) ||
+        renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
+        return error_set(error,
+            "cannot rename the directory %s/%s, whose append-only file was not loaded at startup: "
+            "%s. First move %s.manifest and the files that it lists away",
+            files->dir, files->dirname, why.text[0] != '\0' ? why.text : strerror(errno),
+            files->filename);
+    close(files->fd);
+    files->fd = -1;
+    return true;
 }
 
 /* Creates or replaces a file with these bytes, on disk when it returns. errno tells of a

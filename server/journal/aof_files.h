@@ -46,8 +46,8 @@ bool aof_files_read_once(
     struct aof_files *files, struct aof_manifest *manifest, struct error *error);
 
 /* If the manifest has not been read yet, the contents of an earlier process's files are unknown:
- * moves them to a new directory, so that new files don't replace them. name: its name; empty if
- * there was nothing to keep. */
+ * renames dirname, so that new files don't replace them. name: the new name; empty if there was
+ * nothing to keep. Fails if another node may be using the directory. */
 bool aof_files_keep_unread(
     struct aof_files *files, char name[AOF_NAME_MAX + 1], struct error *error);
 
