@@ -178,13 +178,14 @@ struct rolling {
     bool commands_checked;         /* see rolling_to_check_commands */
 };
 
-/* slotd asks for a full sync by itself when it replaces another server. */
+/* A switch to slotd is allowed for a replica that lacks writes, and has to repair it. */
 static bool rolling_needs_sync(const struct rolling *rolling)
 {
+    const struct model *model = rolling->cli->model;
     const struct node_id *id = &rolling->nodes->items[rolling->done].id;
-    return cli_nodes_include(rolling->named, id) ||
-           (!rolling_to_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
-               rolling_sync_is_needed(rolling->cli->model, id));
+    return cli_nodes_include(rolling->named, id) || rolling_sync_is_needed(model, id) ||
+           (rolling_to_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
+               rolling_sync_lacks_writes(model, id));
 }
 
 /* The command may have had another purpose, or may have returned too early. */
@@ -236,7 +237,7 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE && rolling->done + 1 < rolling->nodes->count)
         rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
-    if (!rolling_to_is_slotd(program) && before.version[0] != '\0')
+    if (before.version[0] != '\0')
         rolling->syncs |= rolling_sync_has_become_needed(cli->model, &node->id, &before);
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);

@@ -25,6 +25,15 @@ bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
                model_node_may_misplace_keys(node));
 }
 
+bool rolling_sync_lacks_writes(const struct model *model, const struct node_id *id)
+{
+    int index = model_find_id(model, id);
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return node != NULL && node->replica &&
+           (model_node_has_skipped_writes(node) || model_node_may_misplace_keys(node) ||
+               model_missing_keys(model, node) > 0);
+}
+
 void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_expected)
 {
     int index = model_find_id(model, id);
@@ -38,10 +47,8 @@ struct rolling_sync rolling_sync_begin(
     int index = model_find_id(model, id);
     const struct model_node *node = model->nodes[index],
                             *primary = rolling_sync_primary(model, index);
-    struct rolling_sync before = { .is_required = is_required ||
-                                                  model_node_has_skipped_writes(node) ||
-                                                  model_node_may_misplace_keys(node) ||
-                                                  model_missing_keys(model, node) > 0 };
+    struct rolling_sync before = { .is_required =
+                                       is_required || rolling_sync_lacks_writes(model, id) };
     rolling_sync_expect(model, id, true);
     memcpy(before.run_id, node->run_id, sizeof before.run_id);
     memcpy(before.version, node->figures.version, sizeof before.version);
@@ -86,7 +93,8 @@ int rolling_sync_finish(
             node->name);
     if (rolling_sync_has_happened(model->nodes[index], primary, before))
         return CLI_DONE;
-    if (!model_node_reads_all(model->nodes[index], primary))
+    if (!model_node_is_slotd(model->nodes[index]) &&
+        !model_node_reads_all(model->nodes[index], primary))
         return !before->is_required
                    ? CLI_DONE
                    : cli_fail(cli, CLI_PROBLEM,

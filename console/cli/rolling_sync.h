@@ -10,6 +10,8 @@
 /* Whether the node is older than its primary, or than the replica that would take over from it, or
  * may misplace keys. */
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
+/* Whether the node is a replica that is likely to lack writes already. */
+bool rolling_sync_lacks_writes(const struct model *model, const struct node_id *id);
 
 /* Sets awaits_full_sync of the node, if it is in the model. rolling_sync_begin does that, too. */
 void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_expected);

@@ -108,6 +108,21 @@ Test(console_rolling_to, a_former_primary_gets_what_it_skipped_before_its_upgrad
     expect_increments(cluster->nodes[0], "2");
 }
 
+Test(console_rolling_to, a_switch_to_slotd_repairs_skipped_writes, LONG_TEST)
+{
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    struct node *old = cluster->nodes[0], *primary = cluster->nodes[1];
+    cr_assert_eq(roll(scratch_printf("--at %d", node_port(primary)), node_find_peer("redis"), NULL),
+        0, "%s", slotctl_output);
+    node_expect(old, "1", "HSET h f 0");
+    node_expect(primary, "OK", "CLUSTER FAILOVER");
+    wait_until(30000, node_has_role(primary, "master") && node_in_sync(old, primary));
+    increment(old);
+    cr_assert_eq(
+        roll(scratch_printf("--to slotd --at %d", port), slotd, NULL), 0, "%s", slotctl_output);
+    expect_increments(old, "1");
+}
+
 /* The upgraded replica takes over while the command of the other one is running. */
 static void fail_over_and_increment(struct node *replica)
 {
