@@ -166,12 +166,16 @@ static struct finding_text config_loss_describe_format(
     for (int i = 0; strcmp(directive, "rdb-format") == 0 && i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         const char *value = json_string_value(json_object_get(to, node->primary.text));
-        if (node->replica && value != NULL && strcasecmp(value, "valkey") == 0 &&
-            !model_version_reads(node->figures.version, MODEL_VALKEY_FORMAT))
+        const char *version =
+            node->figures.version[0] != '\0' ? node->figures.version : node->last_seen.version;
+        int primary =
+            node->replica && value != NULL ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (primary != MODEL_NOBODY && !model_version_reads_slotd(version, model->nodes[primary],
+                                           strcasecmp(value, "valkey") == 0))
             text_print(text.text, sizeof text.text,
                 "replica %s (%s) can't read that format, so its next full sync could leave it "
                 "without keys",
-                finding_node_name(model, i).text, node->figures.version);
+                finding_node_name(model, i).text, version);
     }
     return text;
 }

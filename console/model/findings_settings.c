@@ -88,7 +88,8 @@ static bool findings_find_older_replicas(
         if (primary == MODEL_NOBODY || !finding_has_figures(node) || !node->figures.link_up)
             continue;
         const char *own = node->figures.version, *its = model->nodes[primary]->figures.version;
-        if (model_version_reads_node(own, model->nodes[primary]) ||
+        if ((model_version_reads_node(own, model->nodes[primary]) &&
+                !model_node_lacks_field_expiry(node, model->nodes[primary])) ||
             model_version_adapts_sync(its, own))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
@@ -98,8 +99,9 @@ static bool findings_find_older_replicas(
         finding->severity = FINDING_WARNING;
         finding->clients = "a failover to this replica could then lose the keys of its shard";
         finding_advise(finding, "%supgrade it to the server that its primary runs, or replace it",
-            model_node_has_valkey_format(model->nodes[primary])
-                ? "set rdb-format to redis on its primary, "
+            model_node_is_slotd(model->nodes[primary])
+                ? "check the rdb-format of its primary (valkey for Valkey 9, otherwise redis). If "
+                  "that is right, "
                 : "");
         recovery_backup_advise_first(finding, model, primary);
         return true;

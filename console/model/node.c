@@ -176,6 +176,8 @@ bool model_version_reads(const char *version, const char *other)
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 
+#define VALKEY_FORMAT "valkey 9.0"
+
 bool model_node_has_valkey_format(const struct model_node *node)
 {
     return model_node_is_slotd(node) &&
@@ -184,8 +186,22 @@ bool model_node_has_valkey_format(const struct model_node *node)
 
 bool model_version_reads_node(const char *version, const struct model_node *other)
 {
-    return model_version_reads(version,
-        model_node_has_valkey_format(other) ? MODEL_VALKEY_FORMAT : other->figures.version);
+    return model_version_reads(
+        version, model_node_has_valkey_format(other) ? VALKEY_FORMAT : other->figures.version);
+}
+
+bool model_version_reads_slotd(
+    const char *version, const struct model_node *other, bool is_valkey_format)
+{
+    if (is_valkey_format)
+        return model_version_reads(version, VALKEY_FORMAT);
+    return other->figures.expiring_hashes <= 0 || model_version_reads(version, "redis 7.4");
+}
+
+bool model_node_lacks_field_expiry(const struct model_node *node, const struct model_node *other)
+{
+    return model_node_is_slotd(other) && !model_node_has_valkey_format(other) &&
+           !model_version_reads_slotd(node->figures.version, other, false);
 }
 
 bool model_node_reads(const struct model_node *node, const struct model_node *other)

@@ -398,11 +398,17 @@ bool model_node_shares_host(const struct model_node *one, const struct model_nod
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
 /* The same by their versions alone, such as "redis 7.0.15". True if one of them is empty. */
 bool model_version_reads(const char *version, const char *other);
-/* Whether this is slotd with rdb-format valkey, which writes all data as that version does. */
-#define MODEL_VALKEY_FORMAT "valkey 9.0"
+/* Whether this is slotd with rdb-format valkey, which writes all data as Valkey 9.0 does. */
 bool model_node_has_valkey_format(const struct model_node *node);
 /* Like model_version_reads, but allows for the rdb-format of the other node. */
 bool model_version_reads_node(const char *version, const struct model_node *other);
+/* Whether that version could read the present data of a slotd node in either rdb-format, as far as
+ * INFO shows. */
+bool model_version_reads_slotd(
+    const char *version, const struct model_node *other, bool is_valkey_format);
+/* Whether the other node is slotd, and has hashes with field expiry in the format of Redis, which
+ * this node can't read. */
+bool model_node_lacks_field_expiry(const struct model_node *node, const struct model_node *other);
 /* Whether a full sync works even if the replica is older, as long as the primary has no data of a
  * newer kind, such as hash fields with an expiry. */
 bool model_version_adapts_sync(const char *primary, const char *replica);

@@ -7,6 +7,7 @@
 #include "console/model/recovery_text.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_method.h"
 #include <string.h>
 
 /* --- modules, RDB versions and persistence --- */
@@ -117,19 +118,22 @@ static void plan_risks_note_rdb_format(
         strstr(plan->notes, risk) == NULL)
         plan_note(plan,
             "warning: %s %s, which %s (%s) can't read. No key can "
-            "be moved until you run CONFIG SET rdb-format redis on the source",
+            "be moved until you set rdb-format to redis on the source. Change it back afterwards, "
+            "because its Valkey replicas may need it for a full sync",
             finding_node_name(model, from).text, risk, finding_node_name(model, to).text,
             target->figures.version);
 }
 
 /* INFO shows whether any hash field has an expiry, but neither where, nor the types of keys. */
-static void plan_risks_note_types(struct plan *plan, const struct model *model, int to, int from)
+static void plan_risks_note_types(
+    struct plan *plan, const struct model *model, const struct plan_build_move *move)
 {
-    const struct model_node *target = model->nodes[to], *source = model->nodes[from];
-    bool lacks_expiry = source->figures.expiring_hashes > 0 &&
-                        !model_node_has_valkey_format(source) &&
-                        !model_version_reads(target->figures.version, "redis 7.4");
-    if (model_node_reads_only_some(target, source) && (lacks_expiry || model_node_is_slotd(target)))
+    int to = move->to;
+    const struct model_node *target = model->nodes[to], *source = model->nodes[move->from];
+    bool lacks_expiry =
+        model_node_lacks_field_expiry(target, source) &&
+        plan_method_choose(plan, move->step, model, NULL).commands == MIGRATION_NONE;
+    if (lacks_expiry || (model_node_is_slotd(target) && model_node_reads_only_some(target, source)))
         plan_note(plan,
             "%s can't read %s: if these slots have one, the move stops there, and can't be "
             "finished or undone until that is resolved",
@@ -163,7 +167,7 @@ void plan_risks_note_formats(struct plan *plan, const struct model *model)
         plan_risks_note_snapshot(plan, model, &move);
         plan_risks_note_older_target(plan, model, move.to, move.from);
         plan_risks_note_rdb_format(plan, model, move.to, move.from);
-        plan_risks_note_types(plan, model, move.to, move.from);
+        plan_risks_note_types(plan, model, &move);
         plan_risks_note_replicas(plan, model, move.to, move.from);
     }
 }

@@ -619,4 +619,9 @@ Test(loss_reports, a_format_that_a_replica_cannot_read_is_a_warning, CASE_TEST)
         slotctl_output);
     cr_assert_eq(slotctl("%s --accept-loss", line), 0, "%s", slotctl_output);
     expect_found(port, "versions-differ", "warning", "next full sync");
+    node_kill(cluster->nodes[1]);
+    node_expect(cluster->nodes[0], "1", "HSETEX h EX 1000 FIELDS 1 f v");
+    cr_expect(slotctl("-p %d --yes config set rdb-format redis --at %d", port, port) != 0 &&
+                  slotctl_printed("can't read that format"),
+        "%s", slotctl_output);
 }
