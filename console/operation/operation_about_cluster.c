@@ -317,17 +317,22 @@ static bool operation_about_has_slots(
     return node != MODEL_NOBODY;
 }
 
+static bool operation_about_reads(
+    const struct model *model, int node, int holder, struct error *why)
+{
+    const char *version = model->nodes[node]->figures.version;
+    return model_version_reads_node(version, model->nodes[holder]) ||
+           error_set(why, "%s (%s) may be unable to read the keys of %s (%s)",
+               finding_node_name(model, node).text, version, finding_node_name(model, holder).text,
+               model->nodes[holder]->figures.version);
+}
+
 /* Whether the shard of `source` can store the keys of `holder`. */
 static bool operation_about_can_take_back(
     const struct model *model, int source, int holder, struct error *why)
 {
-    const char *own = model->nodes[source]->figures.version,
-               *other = model->nodes[holder]->figures.version;
-    if (!model_version_reads_node(own, model->nodes[holder]))
-        return error_set(why, "%s (%s) may be unable to read the keys of %s (%s)",
-            finding_node_name(model, source).text, own, finding_node_name(model, holder).text,
-            other);
-    return open_slots_check_replicas(model, source, why) &&
+    return operation_about_reads(model, source, holder, why) &&
+           open_slots_check_replicas(model, source, why) &&
            plan_risks_check_payloads(model, source, holder, why) &&
            plan_risks_check_databases(model, source, holder, why);
 }
@@ -350,6 +355,10 @@ static bool operation_about_can_undo_move(
         int owner = model->slots[s].owner;
         int holder =
             owner == source && open_slots_has(model, s) ? open_slots_other_end(model, s) : owner;
+        /* An open slot has to reach its target first. */
+        if (holder != owner && holder != MODEL_NOBODY &&
+            !operation_about_reads(model, holder, source, why))
+            return false;
         if (holder == MODEL_NOBODY || holder == source || holder == checked)
             continue;
         if (!operation_about_can_take_back(model, source, holder, why))
