@@ -369,6 +369,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     processes->may_have_json =
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
+    processes->is_slotd = lost_data_find(info, "\nloaded_from:").len > 0;
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));

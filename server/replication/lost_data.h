@@ -37,6 +37,7 @@ struct lost_data_processes {
     int64_t asked_ms, followed_ms;
     /* The process that was asked last has documents or a JSON module, or has refused INFO. */
     bool may_have_json;
+    bool is_slotd;           /* the process that was asked last */
     bool is_replica;         /* the process that was asked last has a primary of its own */
     bool has_logged_refusal; /* of INFO */
 };

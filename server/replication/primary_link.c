@@ -155,7 +155,7 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
     return END_RETRY;
 }
 
-/* The position to name in PSYNC. Other servers skip the JSON commands that they don't know, but
+/* The position to name in PSYNC. Other servers skip the commands that they don't know, but
  * count them in their offset. As in Redis and Valkey, a former primary names its own history once
  * even if it has no position, so that the new primary counts it in sync_partial_err. */
 static struct stream_position primary_link_trusted_position(
@@ -169,10 +169,11 @@ static struct stream_position primary_link_trusted_position(
         memcpy(own.id, history.id, sizeof(own.id));
         return own;
     }
-    if (!data_set_is_foreign() || !link->processes.may_have_json || link->target.failover)
+    if (!data_set_is_foreign() || !(link->processes.may_have_json || link->processes.is_slotd) ||
+        link->target.failover)
         return *have;
     log_write(LOG_NOTICE, "A full resynchronization is needed, because the RDB file is from "
-                          "another server, and the primary may have JSON documents");
+                          "another server, which may have skipped commands of the primary");
     return (struct stream_position){ "", 0 };
 }
 

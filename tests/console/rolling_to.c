@@ -123,6 +123,23 @@ Test(console_rolling_to, a_switch_to_slotd_repairs_skipped_writes, LONG_TEST)
     expect_increments(old, "1");
 }
 
+/* slotctl has polled the former primary for the last time when it skips this write. */
+static void set_expiring_field(struct node *replica)
+{
+    if (replica != cluster->nodes[0])
+        return;
+    node_expect(cluster->nodes[1], "1", "HSETEX h EX 1000 FIELDS 1 f 1");
+    wait_until(20000, node_info_number(replica, "unexpected_error_replies") > 0);
+}
+
+Test(console_rolling_to, slotd_gets_what_was_skipped_just_before_its_start, LONG_TEST)
+{
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    before_stop = set_expiring_field;
+    cr_assert_eq(roll("--to slotd", slotd, NULL), 0, "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "1");
+}
+
 /* The upgraded replica takes over while the command of the other one is running. */
 static void fail_over_and_increment(struct node *replica)
 {

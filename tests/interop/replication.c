@@ -69,21 +69,21 @@ Test(replication, slotd_replicates_from_redis)
     follow_and_compare("redis-server", NULL);
 }
 
-/* redis-server skips the JSON commands, but its RDB file has the offset after them. */
-Test(replication, the_file_of_a_redis_replica_is_continued_only_without_json)
+/* redis-server skips these commands, but its RDB file has the offset after them. */
+Test(replication, the_file_of_a_redis_replica_is_not_continued)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");
     const char *follow = scratch_printf("replicaof 127.0.0.1 %d\n", node_port(primary));
     struct node *old = node_start_program("redis-server", "%s", follow);
     wait_until(20000, node_in_sync(old, primary));
     for (int has_json = 0; has_json < 2; has_json++) {
-        node_expect(primary, "OK", has_json ? "JSON.SET doc $ 1" : "SET text 1");
+        node_expect(primary, "*", has_json ? "JSON.SET doc $ 1" : "HSETEX h FIELDS 1 f v");
         wait_until(20000, node_in_sync(old, primary));
         wait_until(20000, strcmp(node_text(old, "SAVE"), "OK") == 0);
         int64_t full = node_info_number(primary, "sync_full");
         struct node *replica = node_start("%sdir %s\n", follow, node_folder(old));
         wait_until(20000, node_in_sync(replica, primary));
-        cr_expect_eq(node_info_number(primary, "sync_full"), full + has_json);
+        cr_expect_eq(node_info_number(primary, "sync_full"), full + 1);
         cr_expect_eq(node_integer(replica, "DBSIZE"), 1 + has_json);
         if (has_json) { /* a file of slotd can be continued */
             node_expect(replica, "OK", "SAVE");
