@@ -55,8 +55,8 @@ static int rolling_check_json(struct cli *cli, int replica, int primary, bool pr
     return CLI_DONE;
 }
 
-/* Checks the replicas that will be restarted, or whose primaries will. Only slotd asks for a full
- * sync when it replaces another server. synced: the nodes that will be forced to have one. */
+/* Checks the replicas that will be restarted, or whose primaries will. A switch to slotd includes
+ * a full sync if one is needed. synced: the nodes that will be forced to have one. */
 static int rolling_check_replicas(struct cli *cli, const struct cli_nodes *nodes,
     const struct cli_nodes *synced, const char *program, bool prints_notes)
 {

@@ -118,8 +118,12 @@ Test(console_rolling_to, a_switch_to_slotd_repairs_skipped_writes, LONG_TEST)
     node_expect(primary, "OK", "CLUSTER FAILOVER");
     wait_until(30000, node_has_role(primary, "master") && node_in_sync(old, primary));
     increment(old);
-    cr_assert_eq(
-        roll(scratch_printf("--to slotd --at %d", port), slotd, NULL), 0, "%s", slotctl_output);
+    file_write(scratch_path("turn.fail"), "", 0);
+    for (int run = 0; run < 2; run++)
+        cr_assert_eq(
+            roll(scratch_printf("--to slotd --at %d", port), slotd, NULL), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("ended before its full sync"), "%s", slotctl_output);
+    cr_assert_eq(restart_for("resume 1", slotd, NULL), 0, "%s", slotctl_output);
     expect_increments(old, "1");
 }
 
