@@ -154,10 +154,14 @@ static void findings_find_saved_keys(
             format_duration(&age, figures->copy_age * 1000),
             has_earlier ? " or an earlier one" : "");
         finding_advise(finding,
-            "if keys are missing, run slotctl restore FILE --missing with %s from its working "
+            "%sif keys are missing, run slotctl restore FILE --missing with %s from its working "
             "directory, and with any earlier copies there. This also brings back keys that clients "
             "have deleted. If values have been rolled back, use --replace instead, which "
             "also undoes later changes",
+            has_earlier
+                ? "first read its log: an earlier copy can have newer values, especially one that "
+                  "was kept at its start. In that case, use that copy first. Otherwise, "
+                : "",
             figures->copy_file);
     }
 }
