@@ -472,20 +472,22 @@ static json_t *last_seen_entry(json_t *all, const struct model_node *node)
     return json_object_set_new(all, node->id.text, entry) == 0 ? entry : NULL;
 }
 
-/* Whether another console has seen a restart or a failover in the node's shard that this one hasn't
- * noticed yet, for example because it was suspended. It would take the old process for the new. */
+/* Whether another console has recorded a restart or failover of this node since it was last polled
+ * here, as can happen after Ctrl-Z. Comparing the two states would reverse their order. */
 static bool last_seen_is_ahead(const struct model *model, const struct model_node *node)
 {
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *other = model->nodes[i];
-        const struct model_last_seen *seen = &other->last_seen;
-        if ((other == node || (node->shard >= 0 && other->shard == node->shard)) &&
-            finding_has_figures(other) && seen->wall > last_seen_polled_wall(model, other) &&
-            (strcmp(seen->run_id, other->run_id) != 0 ||
-                strcmp(seen->replid, other->figures.replid) != 0))
+    const struct model_last_seen *seen = &node->last_seen;
+    return finding_has_figures(node) && seen->wall > last_seen_polled_wall(model, node) &&
+           (strcmp(seen->run_id, node->run_id) != 0 ||
+               strcmp(seen->replid, node->figures.replid) != 0);
+}
+
+static bool last_seen_is_shard_ahead(const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; node->shard >= 0 && i < model->node_count; i++)
+        if (model->nodes[i]->shard == node->shard && last_seen_is_ahead(model, model->nodes[i]))
             return true;
-    }
-    return false;
+    return last_seen_is_ahead(model, node);
 }
 
 /* `found` is a further loss to save, or NULL. */
@@ -504,8 +506,11 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     model->log.dismissed = losses.dismissed;
     if (found != NULL)
         last_seen_add_loss(&losses, found);
+    bool any_ahead = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        any_ahead |= last_seen_is_ahead(model, model->nodes[i]);
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (last_seen_is_ahead(model, model->nodes[i]))
+        if (any_ahead && last_seen_is_shard_ahead(model, model->nodes[i]))
             continue;
         enum lost_keys_result result =
             lost_keys_compare(model, i, losses.events, losses.count, &loss);

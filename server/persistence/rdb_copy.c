@@ -256,9 +256,9 @@ static const char *rdb_copy_compare_offsets(const struct origin *origin, bool is
     bool is_same_stream = strcmp(stream.id, origin->id) == 0;
     if (end < 0 || (stream.id[0] == '\0' && origin->aof == ORIGIN_AOF_UNKNOWN))
         return NULL; /* other servers don't count the bytes of their append-only files */
-    if (origin->offset > end &&
-        (is_newer || origin->created > base ||
-            (is_same_stream && (stream.id[0] != '\0' || origin->created == base))))
+    bool is_after_base = is_newer || origin->created > base ||
+                         (is_same_stream && (stream.id[0] != '\0' || origin->created == base));
+    if (origin->offset > end && is_after_base)
         return "has a higher replication offset";
     if (origin->offset < end && is_newer && origin->id[0] != '\0' && !is_same_stream)
         return "is newer, and is from another replication stream";

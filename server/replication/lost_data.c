@@ -107,6 +107,11 @@ static uint64_t lost_data_find_keys(struct bytes info)
     return keys;
 }
 
+static bool lost_data_is_slotd(struct bytes info)
+{
+    return lost_data_find(info, "\nloaded_from:").len > 0;
+}
+
 static bool lost_data_has_json_module(struct bytes info)
 {
     return lost_data_find(info, "\nmodule:name=json,").len > 0 ||
@@ -135,7 +140,7 @@ struct lost_data_answer {
 static bool lost_data_may_have_new_aof(struct bytes info)
 {
     int64_t size = lost_data_find_number(info, "\naof_current_size:");
-    return lost_data_find(info, "\nloaded_from:").len == 0 && size > EMPTY_AOF &&
+    return !lost_data_is_slotd(info) && size > EMPTY_AOF &&
            lost_data_find_number(info, "\naof_base_size:") == 0 &&
            (uint64_t)size / AOF_KEY_MIN < data_set_count_keys();
 }
@@ -233,7 +238,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
         return lack;
     /* The offset stands still while a primary has no backlog, so an older file can have this one.
      * slotd records it even in a file without a position. */
-    bool is_slotd = lost_data_find(info, "\nloaded_from:").len > 0;
+    bool is_slotd = lost_data_is_slotd(info);
     int64_t end = offset <= 0 && is_slotd ? lost_data_find_number(info, "\nmaster_repl_offset:") -
                                                 LOST_DATA_CONTROL_BYTES
                                           : offset - 1;
@@ -369,7 +374,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     processes->may_have_json =
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
-    processes->is_slotd = lost_data_find(info, "\nloaded_from:").len > 0;
+    processes->is_slotd = lost_data_is_slotd(info);
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
