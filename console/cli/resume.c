@@ -99,7 +99,7 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
         if (!operation_about_can_undo(entries->items[i].about, cli->model, &why))
             cli_print(cli, "     it can't be undone: %s\n", why.text);
         else
-            any_back = cli->model != NULL; /* --all can't tell */
+            any_back = cli->model != NULL; /* --all doesn't poll the cluster */
         json_array_append_new(list, resume_entry_to_json(&entries->items[i]));
     }
     cli_set(cli, "operations", list);

@@ -158,10 +158,9 @@ static void findings_find_saved_keys(
             "directory, and with any earlier copies there. This also brings back keys that clients "
             "have deleted. If values have been rolled back, use --replace instead, which "
             "also undoes later changes",
-            has_earlier
-                ? "first read its log: an earlier copy can have newer values, especially one that "
-                  "was kept at its start. In that case, use that copy first. Otherwise, "
-                : "",
+            has_earlier ? "check the node's log for earlier copies. One that was kept at startup "
+                          "may have newer values; if so, restore from it first. Otherwise, "
+                        : "",
             figures->copy_file);
     }
 }

@@ -100,8 +100,8 @@ static bool findings_find_older_replicas(
         finding->clients = "a failover to this replica could then lose the keys of its shard";
         finding_advise(finding, "%supgrade it to the server that its primary runs, or replace it",
             model_node_is_slotd(model->nodes[primary])
-                ? "check the rdb-format of its primary (valkey for Valkey 9, otherwise redis). If "
-                  "that is right, "
+                ? "set rdb-format on the primary to valkey for a Valkey 9 replica, or to redis for "
+                  "any other. If the replica still can't read the data, "
                 : "");
         recovery_backup_advise_first(finding, model, primary);
         return true;

@@ -178,7 +178,8 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
         struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (strcmp(had->lacking_run_id, primary->run_id) != 0) {
-            /* If it has all keys after a second restart, the added ones may have been the same. */
+            /* Count the keys written between two restarts, unless the original count is back:
+             * clients may then have rewritten the same keys. */
             if (node_id_equal(&had->primary, &primary->id) &&
                 primary->figures.keys < had->seen.keys)
                 had->seen.keys += had->added;

@@ -12,7 +12,7 @@
 #include "console/model/format.h"
 #include <stdlib.h>
 
-/* A slot with more keys than this is wiped if at most one in this many is left. */
+/* A slot counts as wiped if it had more than WIPED_SHARE keys, and at most 1/WIPED_SHARE remain. */
 enum { WIPED_SHARE = 10 };
 
 const struct bytes move_record_stats_command[MOVE_STATS_ARGC] = { { "INFO", 4 }, { "server", 6 },
@@ -168,8 +168,8 @@ enum move_verdict move_record_judge(
     } else if (move_record_is_explained(shortfall, evicted) &&
                move_record_looks_wiped(shortfall, evicted)) {
         error_set(text,
-            "most keys of a slot that %s was moving to %s are gone. Clients can only have caused "
-            "that by deleting several keys with one command",
+            "most keys in a slot disappeared during the move from %s to %s. This is harmless only "
+            "if clients removed them with a multi-key command such as DEL",
             source, target);
     } else if (move_record_is_explained(shortfall, evicted)) {
         error_set(text, "%s has %s fewer than %s sent, in %s: %s", target, keys.text, source,

@@ -52,7 +52,7 @@ struct move_shortfall {
     int64_t evicted[MOVE_ENDS]; /* 0 if unknown */
     bool is_unknown;            /* the counters of an end are missing, or were reset */
     bool has_restarted;         /* the target */
-    bool has_new_epoch;         /* the source, which may thus have won slots back for a moment */
+    bool has_new_epoch;         /* the source's config epoch has risen during the move */
     bool is_disowned;           /* the target has given up some of these slots */
 };
 

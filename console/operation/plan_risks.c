@@ -124,7 +124,7 @@ static void plan_risks_note_rdb_format(
             target->figures.version);
 }
 
-/* INFO shows whether any hash field has an expiry, but neither where, nor the types of keys. */
+/* This is only a note, because INFO doesn't show whether the moving slots contain such keys. */
 static void plan_risks_note_types(
     struct plan *plan, const struct model *model, const struct plan_build_move *move)
 {
@@ -135,8 +135,8 @@ static void plan_risks_note_types(
         plan_method_choose(plan, move->step, model, NULL).commands == MIGRATION_NONE;
     if (lacks_expiry || (model_node_is_slotd(target) && model_node_reads_only_some(target, source)))
         plan_note(plan,
-            "%s can't read %s: if these slots have one, the move stops there, and can't be "
-            "finished or undone until that is resolved",
+            "%s can't read %s: if these slots contain such a key, the move stops at it, and can't "
+            "be finished or undone while the target rejects it",
             finding_node_name(model, to).text,
             lacks_expiry ? "the source's hashes with field expiry" : "vector sets");
 }

@@ -187,10 +187,9 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error)
     if (kept[0] != '\0')
         log_write(LOG_WARNING,
             "The append-only file in the directory %s was not loaded at startup. The directory was "
-            "renamed to %s. To read the data, copy it into an empty working directory, and start a "
+            "renamed to %s. To read the data, copy that directory into an empty one, and start a "
             "standalone slotd there with the same appendfilename and --appendonly yes "
-            "--appenddirname "
-            "%s",
+            "--appenddirname %s",
             aof->files.dirname, kept, kept);
     atomic_store(&aof->first_rewrite, true);
     atomic_store(&aof->file_size, 0);

@@ -284,10 +284,10 @@ static bool aof_files_check_unlisted(const struct aof_files *files, struct error
     return !aof_files_find_part(files, name) ||
            error_set(error,
                "the directory %s contains parts of an append-only file, such as %s, but the "
-               "manifest %s.manifest is missing. Restore the manifest, or move these files away "
-               "to start without the data. After a crash in the first rewrite, create the manifest "
-               "with the line \"file NAME seq 1 type b\" for the base file, and the same with "
-               "\"type i\" for any incr file",
+               "manifest %s.manifest is missing. Restore the manifest, or move these files aside "
+               "to start without the data. If the node crashed during its first AOF rewrite, write "
+               "the manifest yourself: \"file NAME seq 1 type b\" for the base file, and \"file "
+               "NAME seq 1 type i\" for the incremental file",
                files->dirname, name, files->filename);
 }
 
@@ -367,7 +367,7 @@ static bool aof_files_check_temporary(
     return name == NULL || !aof_manifest_has_name(manifest, name) ||
            error_set(error,
                "the manifest lists the temporary file %s/%s. Rename that file to %s.SEQ.incr.aof, "
-               "with its seq as SEQ, and change the manifest accordingly",
+               "where SEQ is its sequence number in the manifest, and update the manifest",
                files->dirname, name, files->filename);
 }
 
@@ -426,7 +426,7 @@ static bool aof_files_have_data(struct aof_files *files)
     return found;
 }
 
-/* Fails if the directory has an increment of another node, which would not find it again. */
+/* Fails if the directory has another node's incremental file: a rename would hide that AOF. */
 static bool aof_files_check_unshared(const struct aof_files *files, struct error *error)
 {
     int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -436,7 +436,7 @@ static bool aof_files_check_unshared(const struct aof_files *files, struct error
         const char *name = entry->d_name;
         if ((fnmatch("*.incr.aof", name, 0) == 0 || fnmatch("temp-*.incr", name, 0) == 0) &&
             !aof_files_is_part(files, name) && strcmp(name, files->temporary_increment) != 0)
-            good = error_set(error, "%s may belong to another node", name);
+            good = error_set(error, "it also contains %s, which may belong to another node", name);
     }
     if (folder)
         closedir(folder);
@@ -460,7 +460,7 @@ bool aof_files_keep_unread(
         renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
         return error_set(error,
             "cannot rename the directory %s/%s, whose append-only file was not loaded at startup: "
-            "%s. First move %s.manifest and the files that it lists away",
+            "%s. Move %s.manifest and the files that it lists to another directory, and try again",
             files->dir, files->dirname, why.text[0] != '\0' ? why.text : strerror(errno),
             files->filename);
     close(files->fd);

@@ -246,8 +246,8 @@ static bool rdb_copy_was_aof_cut_since(int64_t unix_ms)
     return found;
 }
 
-/* What the replication offsets say against the append-only file, or NULL. Offsets start over only
- * with a full sync, which leads to a new base. So they are comparable after the base was made. */
+/* Returns a reason to keep the RDB file based on replication offsets, or NULL. Only a full sync can
+ * lower the offset, and it creates a new AOF base, so any file saved after the base is comparable. */
 static const char *rdb_copy_compare_offsets(const struct origin *origin, bool is_newer)
 {
     struct data_set_stream stream = data_set_aof_stream();
@@ -304,7 +304,7 @@ static bool rdb_copy_link(const char *path, const struct stat *status, char name
     }
 }
 
-/* The position is left out: the node may reach that offset again with other writes. */
+/* Reports no replication offset, because the node may reach it again with different writes. */
 static void rdb_copy_report_kept(const char *name)
 {
     struct error ignored;
@@ -331,13 +331,13 @@ void rdb_copy_keep_newer_dump(void)
     if (reason) {
         bool is_kept = rdb_copy_link(path, &status, name);
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s %s. %s %s. If keys are "
-            "missing that were not deleted on purpose, use slotctl restore --missing with that "
-            "file. If values have been rolled back, use --replace instead, which also undoes "
-            "later changes",
+            "The append-only file was loaded, but may be outdated: %s %s. %s %s. To recover "
+            "missing keys from the RDB file, run slotctl restore FILE --missing; this also brings "
+            "back deleted keys. To restore the values of existing keys, too, use --replace "
+            "instead, which overwrites later changes",
             path, reason,
             is_kept ? "That file was kept as"
-                    : "Copy it before the next save; it could not be kept as",
+                    : "Back it up before the next save overwrites it. slotd failed to create",
             name);
         if (is_kept)
             rdb_copy_report_kept(name);
