@@ -308,6 +308,37 @@ static bool aof_files_find_later(const struct aof_files *files, const struct aof
     return found;
 }
 
+static bool aof_files_is_newer(const struct aof_files *files, const char *name, const char *other)
+{
+    struct stat a, b;
+    return fstatat(files->fd, name, &a, 0) == 0 && fstatat(files->fd, other, &b, 0) == 0 &&
+           (a.st_mtim.tv_sec != b.st_mtim.tv_sec ? a.st_mtim.tv_sec > b.st_mtim.tv_sec
+                                                 : a.st_mtim.tv_nsec > b.st_mtim.tv_nsec);
+}
+
+/* Whether an unlisted increment with data precedes a listed one. Writes its name. Before the first
+ * one, it may be history that Redis has not deleted, but then it is older than the base. */
+static bool aof_files_find_skipped(
+    const struct aof_files *files, const struct aof_manifest *manifest, char name[AOF_NAME_MAX + 1])
+{
+    const struct aof_file *base = aof_manifest_base(manifest);
+    for (size_t i = 0; i < manifest->count; i++) {
+        const struct aof_file *file = &manifest->files[i];
+        if (file->type != AOF_INCREMENT)
+            continue;
+        int64_t size = 0;
+        for (long long seq = file->seq - 1; size >= 0; seq--) {
+            snprintf(name, AOF_NAME_MAX + 1, "%s.%lld.incr.aof", files->filename, seq);
+            size =
+                seq < 1 || aof_manifest_has_name(manifest, name) ? -1 : aof_files_size(files, name);
+            if (size > 0 && (base == NULL || aof_files_is_newer(files, name, base->name)))
+                return true;
+        }
+        base = NULL;
+    }
+    return false;
+}
+
 /* A manifest that has lost a line is still valid, but the file of that line would not be loaded,
  * and would be replaced by a new one of the same name. A later base is what a rewrite leaves if it
  * is killed just before it writes the manifest. A first rewrite leaves an increment with it, and no
@@ -329,7 +360,7 @@ static bool aof_files_check_complete(
         snprintf(name, sizeof name, "%s", files->filename);
         is_complete = false;
     }
-    return is_complete ||
+    return (is_complete && !aof_files_find_skipped(files, manifest, name)) ||
            error_set(error,
                "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "
                "manifest, or move the file away to start without its data",
@@ -363,8 +394,9 @@ static bool aof_files_check_history(
 static bool aof_files_check_temporary(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
-    const char *name = files->temporary_increment;
-    return name == NULL || !aof_manifest_has_name(manifest, name) ||
+    char name[AOF_NAME_MAX + 1]; /* slotd-check-aof has no files->temporary_increment */
+    snprintf(name, sizeof name, "temp-%s.incr", files->filename);
+    return !aof_manifest_has_name(manifest, name) ||
            error_set(error,
                "the manifest lists the temporary file %s/%s. Rename that file to %s.SEQ.incr.aof, "
                "where SEQ is its sequence number in the manifest, and update the manifest",

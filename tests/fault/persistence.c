@@ -12,6 +12,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <sys/wait.h>
+#include <utime.h>
 
 TestSuite(persistence, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
 
@@ -484,6 +485,33 @@ Test(persistence, manifest_that_has_lost_a_line_is_refused)
     file_write_text(path, whole);
     node_restart(node);
     node_expect(node, "20", "DBSIZE");
+}
+
+Test(persistence, manifest_that_skips_an_increment_is_refused)
+{
+    static const char *const lines[] = { "file appendonly.aof.1.base.rdb seq 1 type b\n",
+        "file appendonly.aof.1.incr.aof seq 1 type i\n",
+        "file appendonly.aof.2.incr.aof seq 2 type i\n",
+        "file appendonly.aof.3.incr.aof seq 3 type i\n" };
+    if (!server_is_slotd())
+        cr_skip_test("redis-server starts without the data");
+    struct node *node = node_start("appendonly yes\n");
+    node_stop(node);
+    const char *prefix = node_path(node, "appendonlydir/appendonly.aof");
+    const char *base = scratch_printf("%s.1.base.rdb", prefix);
+    for (int seq = 1; seq <= 3; seq++)
+        file_write_text(
+            scratch_printf("%s.%d.incr.aof", prefix, seq), "*2\r\n$4\r\nINCR\r\n$7\r\ncounter\r\n");
+    for (int missing = 2; missing >= 1; missing--) {
+        cr_assert_eq(utime(base, missing == 1 ? &(struct utimbuf){ 1, 1 } : NULL), 0);
+        file_write_text(scratch_printf("%s.manifest", prefix),
+            scratch_printf("%s%s%s", lines[0], lines[3 - missing], lines[3]));
+        cr_expect(strstr(
+            node_expect_refusal(node, NULL), scratch_printf("%d.incr.aof contains data", missing)));
+    }
+    cr_assert_eq(utime(base, NULL), 0);
+    node_restart(node);
+    node_expect(node, "2", "GET counter");
 }
 
 /* Clients write during three rewrites: no write fails, and the new files have all of them. */
