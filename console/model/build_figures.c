@@ -95,6 +95,7 @@ static const char *const info_texts[] = {
     "master_sync_total_bytes",
     "busy_script",
     "json_used",
+    "stream_idmp_used",
     "unexpected_error_replies",
     "module",
     "cluster_slots_exporting",
@@ -336,6 +337,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
             figures->copy_file, sizeof figures->copy_file, "%.*s", (int)value.len, value.data);
     figures->lacks_config_file = reply_field(info, "config_file", &value) && value.len == 0;
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
+    figures->idmp_used = reply_field_number(info, "stream_idmp_used", 0) != 0;
     figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;
     figures->json = build_read_json(info);
     figures->loading = reply_field_number(info, "loading", 0) != 0;

@@ -89,7 +89,7 @@ static bool findings_find_older_replicas(
             continue;
         const char *own = node->figures.version, *its = model->nodes[primary]->figures.version;
         if ((model_version_reads_node(own, model->nodes[primary]) &&
-                !model_node_lacks_field_expiry(node, model->nodes[primary])) ||
+                !model_node_lacks_types(node, model->nodes[primary])) ||
             model_version_adapts_sync(its, own))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,

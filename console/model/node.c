@@ -195,10 +195,12 @@ bool model_version_reads_slotd(
 {
     if (is_valkey_format)
         return model_version_reads(version, VALKEY_FORMAT);
+    if (other->figures.idmp_used)
+        return model_version_reads(version, "redis 8.6");
     return other->figures.expiring_hashes <= 0 || model_version_reads(version, "redis 7.4");
 }
 
-bool model_node_lacks_field_expiry(const struct model_node *node, const struct model_node *other)
+bool model_node_lacks_types(const struct model_node *node, const struct model_node *other)
 {
     return model_node_is_slotd(other) && !model_node_has_valkey_format(other) &&
            !model_version_reads_slotd(node->figures.version, other, false);
@@ -208,6 +210,11 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
 {
     return !model_node_lacks_json(node, other) &&
            model_version_reads_node(node->figures.version, other);
+}
+
+bool model_node_reads_now(const struct model_node *node, const struct model_node *other)
+{
+    return model_node_reads(node, other) && !model_node_lacks_types(node, other);
 }
 
 /* Since 9.1, Valkey sends an older replica the format of its version, unless the data needs a newer

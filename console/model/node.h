@@ -134,6 +134,7 @@ struct model_figures {
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
     bool json_used;         /* slotd: it has stored JSON documents since it started */
+    bool idmp_used;         /* slotd: it has streams with idempotent IDs */
     enum model_json json;   /* meaningless while `version` is empty */
     bool has_rejected;      /* since its start, a command from its primary has failed */
     int64_t link_down_for;  /* seconds; -1: it is up */
@@ -406,9 +407,11 @@ bool model_version_reads_node(const char *version, const struct model_node *othe
  * INFO shows. */
 bool model_version_reads_slotd(
     const char *version, const struct model_node *other, bool is_valkey_format);
-/* Whether the other node is slotd, and has hashes with field expiry in the format of Redis, which
- * this node can't read. */
-bool model_node_lacks_field_expiry(const struct model_node *node, const struct model_node *other);
+/* Whether the other node is slotd, and has data in the format of Redis that this node can't read:
+ * hashes with field expiry, or streams with idempotent IDs. */
+bool model_node_lacks_types(const struct model_node *node, const struct model_node *other);
+/* Like model_node_reads, but allows for the data that a slotd node has now. */
+bool model_node_reads_now(const struct model_node *node, const struct model_node *other);
 /* Whether a full sync works even if the replica is older, as long as the primary has no data of a
  * newer kind, such as hash fields with an expiry. */
 bool model_version_adapts_sync(const char *primary, const char *replica);

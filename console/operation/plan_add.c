@@ -197,8 +197,7 @@ static void plan_add_note_risks(
         plan_risks_note_unsaved(plan, model, node, primary);
         if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
             plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);
-        else if (!model_node_reads(model->nodes[node], model->nodes[primary]) ||
-                 model_node_lacks_field_expiry(model->nodes[node], model->nodes[primary]))
+        else if (!model_node_reads_now(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
                 "note: %s runs %s, and its primary runs %s: make sure that it can read the "
                 "primary's data format",

@@ -111,8 +111,7 @@ void plan_failover_note_followers(
         if (n == leaving || n == successor || plan_primary_of(model, n) != primary)
             continue;
         followers += model->nodes[n]->health <= MODEL_HIDDEN;
-        if (!model_node_reads(model->nodes[n], model->nodes[successor]) ||
-            model_node_lacks_field_expiry(model->nodes[n], model->nodes[successor]))
+        if (!model_node_reads_now(model->nodes[n], model->nodes[successor]))
             plan_note(plan,
                 "%s is %s, and may be unable to read data from %s: in that case it can't work as a "
                 "replica, and could later be elected without keys, so upgrade or remove it soon",

@@ -130,15 +130,17 @@ static void plan_risks_note_types(
 {
     int to = move->to;
     const struct model_node *target = model->nodes[to], *source = model->nodes[move->from];
-    bool lacks_expiry =
-        model_node_lacks_field_expiry(target, source) &&
-        plan_method_choose(plan, move->step, model, NULL).commands == MIGRATION_NONE;
-    if (lacks_expiry || (model_node_is_slotd(target) && model_node_reads_only_some(target, source)))
+    bool lacks_types = model_node_lacks_types(target, source) &&
+                       plan_method_choose(plan, move->step, model, NULL).commands == MIGRATION_NONE;
+    if (lacks_types || (model_node_is_slotd(target) && model_node_reads_only_some(target, source)))
         plan_note(plan,
             "%s can't read %s: if these slots contain such a key, the move stops at it, and can't "
             "be finished or undone while the target rejects it",
             finding_node_name(model, to).text,
-            lacks_expiry ? "the source's hashes with field expiry" : "vector sets");
+            !lacks_types ? "vector sets"
+            : source->figures.idmp_used
+                ? "the source's newer data types, such as streams with idempotent IDs"
+                : "the source's hashes with field expiry");
 }
 
 /* Between slotd and other servers, it depends on the data. */

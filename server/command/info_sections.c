@@ -24,6 +24,7 @@
 #include "common/node_id.h"
 #include "common/number.h"
 #include "server/type/json.h"
+#include "server/type/stream_idmp.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -274,6 +275,7 @@ static void info_write_memory(struct buffer *out)
         "mem_allocator:%s\r\nlazyfree_pending_objects:%zu\r\nlazyfreed_objects:%zu\r\n",
         memory_usage_allocator(), lazy_pending(), lazy_freed());
     buffer_printf(out, "json_used:%d\r\n", json_was_used());
+    buffer_printf(out, "stream_idmp_used:%d\r\n", stream_idmp_any());
 }
 
 /* ---- Statistics ---- */

@@ -625,3 +625,10 @@ Test(loss_reports, a_format_that_a_replica_cannot_read_is_a_warning, CASE_TEST)
                   slotctl_printed("can't read that format"),
         "%s", slotctl_output);
 }
+
+Test(loss_reports, idempotent_ids_that_a_replica_cannot_read_are_a_warning, CASE_TEST)
+{
+    cluster = cluster_start_mixed(2, 1, 1, "repl-diskless-sync-delay 0\n");
+    node_expect(cluster->nodes[0], "1*", "XADD s IDMP producer 1 * f v");
+    expect_found(cluster_first_port(cluster), "versions-differ", "warning", "next full sync");
+}
