@@ -21,7 +21,8 @@ static int rolling_check_gaps(struct cli *cli, int replica, bool restarts)
 {
     const struct model *model = cli->model;
     const struct model_node *node = model->nodes[replica];
-    if (model_node_has_skipped_writes(node) && restarts && rolling_sync_is_needed(model, &node->id))
+    if (model_node_has_skipped_writes(node) && restarts &&
+        !model_node_reads_all(node, model->nodes[model_find_id(model, &node->primary)]))
         return cli_fail(cli, CLI_PROBLEM,
             "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
             "%s; otherwise use slotctl replace",

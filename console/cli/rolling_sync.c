@@ -1,6 +1,7 @@
 #include "console/cli/rolling_sync.h"
 
 #include "console/cli/cli_plan.h"
+#include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/operation/plan_build.h"
 #include <string.h>
@@ -62,8 +63,12 @@ struct rolling_sync rolling_sync_begin(
 bool rolling_sync_has_become_needed(
     const struct model *model, const struct node_id *id, const struct rolling_sync *before)
 {
-    const struct model_node *primary = rolling_sync_primary(model, model_find_id(model, id));
-    return primary != NULL && !model_version_reads(before->version, primary->figures.version);
+    int index = model_find_id(model, id);
+    const struct model_node *primary = rolling_sync_primary(model, index);
+    if (primary == NULL)
+        return false;
+    const struct model_node *newer = model_node_is_slotd(primary) ? model->nodes[index] : primary;
+    return !model_version_reads(before->version, newer->figures.version);
 }
 
 /* The primary's count of full syncs would prove nothing: it includes those of other replicas, and
@@ -76,11 +81,30 @@ static bool rolling_sync_has_happened(const struct model_node *node,
            primary->figures.partial_syncs == before->partial_syncs;
 }
 
+/* The primary may have received keys that slotd can't load since the plan was checked. */
+static int rolling_sync_check_types(struct cli *cli, const struct cli_node *node)
+{
+    const struct model *model = cli->model;
+    int index = model_find_id(model, &node->id);
+    const struct model_node *primary = rolling_sync_primary(model, index);
+    if (primary == NULL || !model_node_is_slotd(model->nodes[index]) ||
+        model_node_reads_all(model->nodes[index], primary))
+        return CLI_DONE;
+    struct cli_node asked = { .id = primary->id, .address = primary->address };
+    model_node_name(model, plan_primary_of(model, index), asked.name, sizeof asked.name);
+    int code = rolling_to_check_vector_sets(cli, &asked);
+    freeReplyObject(asked.reply);
+    return code;
+}
+
 int rolling_sync_finish(
     struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
 {
     struct plan plan;
     struct error error;
+    int code = rolling_sync_check_types(cli, node);
+    if (code != CLI_DONE)
+        return code;
     const struct model *model = cli_model(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
@@ -94,7 +118,7 @@ int rolling_sync_finish(
     if (rolling_sync_has_happened(model->nodes[index], primary, before))
         return CLI_DONE;
     if (!model_node_is_slotd(model->nodes[index]) &&
-        !model_node_reads_all(model->nodes[index], primary))
+        !model_node_reads_now(model->nodes[index], primary))
         return !before->is_required
                    ? CLI_DONE
                    : cli_fail(cli, CLI_PROBLEM,
@@ -106,8 +130,8 @@ int rolling_sync_finish(
         model_node_may_misplace_keys(model->nodes[index])
             ? "applied writes to the wrong database since its restart"
             : "skipped commands before its upgrade");
-    int code = plan_full_sync(model, index, &plan, &error)
-                   ? cli_plan_run(cli, &plan)
-                   : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    code = plan_full_sync(model, index, &plan, &error)
+               ? cli_plan_run(cli, &plan)
+               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, -1) : code;
 }

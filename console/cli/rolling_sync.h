@@ -27,7 +27,8 @@ struct rolling_sync {
 /* The node must be in the model. */
 struct rolling_sync rolling_sync_begin(
     struct model *model, const struct node_id *id, bool is_required);
-/* Whether a newer server has become the node's primary while its command was running. */
+/* Whether a newer server has become the node's primary while its command was running, or a
+ * replica of slotd has been upgraded, and may now know commands that it used to skip. */
 bool rolling_sync_has_become_needed(
     const struct model *model, const struct node_id *id, const struct rolling_sync *before);
 /* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A

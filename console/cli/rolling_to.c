@@ -49,7 +49,7 @@ static bool rolling_to_is_array(const redisReply *reply, size_t elements)
 /* An append-only file still has the commands that created deleted keys. */
 #define REWRITE_ADVICE "If you delete these keys, also run: slotctl call BGREWRITEAOF"
 
-static int rolling_to_check_vector_sets(struct cli *cli, struct cli_node *node)
+int rolling_to_check_vector_sets(struct cli *cli, struct cli_node *node)
 {
     char cursor[24] = "0";
     struct bytes text;

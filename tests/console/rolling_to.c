@@ -108,15 +108,22 @@ Test(console_rolling_to, a_former_primary_gets_what_it_skipped_before_its_upgrad
     expect_increments(cluster->nodes[0], "2");
 }
 
-Test(console_rolling_to, a_switch_to_slotd_repairs_skipped_writes, LONG_TEST)
+/* Returns with the first node as a replica of the second, which runs this program. */
+static void switch_primary_to(const char *program)
 {
-    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
     struct node *old = cluster->nodes[0], *primary = cluster->nodes[1];
-    cr_assert_eq(roll(scratch_printf("--at %d", node_port(primary)), node_find_peer("redis"), NULL),
-        0, "%s", slotctl_output);
+    cr_assert_eq(roll(scratch_printf("--at %d", node_port(primary)), program, NULL), 0, "%s",
+        slotctl_output);
     node_expect(old, "1", "HSET h f 0");
     node_expect(primary, "OK", "CLUSTER FAILOVER");
     wait_until(30000, node_has_role(primary, "master") && node_in_sync(old, primary));
+}
+
+Test(console_rolling_to, a_switch_to_slotd_repairs_skipped_writes, LONG_TEST)
+{
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    struct node *old = cluster->nodes[0];
+    switch_primary_to(node_find_peer("redis"));
     increment(old);
     file_write(scratch_path("turn.fail"), "", 0);
     for (int run = 0; run < 2; run++)
@@ -142,6 +149,33 @@ Test(console_rolling_to, slotd_gets_what_was_skipped_just_before_its_start, LONG
     before_stop = set_expiring_field;
     cr_assert_eq(roll("--to slotd", slotd, NULL), 0, "%s", slotctl_output);
     expect_increments(cluster->nodes[0], "1");
+}
+
+Test(console_rolling_to, an_upgraded_replica_of_slotd_gets_what_it_has_just_skipped, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    switch_primary_to(slotd);
+    before_stop = set_expiring_field;
+    cr_assert_eq(roll(scratch_printf("--at %d", port), newer, NULL), 0, "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "1");
+}
+
+static void add_vector_set(struct node *replica)
+{
+    node_expect(cluster->nodes[1], "1", "VADD vectors VALUES 2 1 2 element");
+    wait_until(20000, node_info_number(replica, "unexpected_error_replies") > 0);
+}
+
+Test(console_rolling_to, slotd_is_not_emptied_for_a_sync_that_it_cannot_load, LONG_TEST)
+{
+    const char *newer = node_find_peer("redis");
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    switch_primary_to(newer);
+    before_stop = add_vector_set;
+    cr_expect_eq(roll(scratch_printf("--to slotd --at %d", port), slotd, NULL), 1);
+    cr_expect(slotctl_printed("has vector sets"), "%s", slotctl_output);
+    expect_increments(cluster->nodes[0], "0");
 }
 
 /* The upgraded replica takes over while the command of the other one is running. */
