@@ -96,7 +96,8 @@ static int backup_choose_source(const struct model *model, int primary)
                   strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
                   replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
-                  !replica->figures.has_rejected && !model_node_may_misplace_keys(replica);
+                  !replica->figures.has_rejected && replica->unsynced_by == 0 &&
+                  !model_node_may_misplace_keys(replica);
     return synced ? recovery.replica : primary;
 }
 

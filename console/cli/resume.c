@@ -78,6 +78,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_update(object, state);
     json_object_update(object, entry->about);
     json_object_del(object, "before");
+    json_object_del(object, "complete_run_id");
     json_object_del(object, "identity");
     json_object_del(object, "empties");
     json_object_del(object, "keeps");

@@ -16,7 +16,6 @@
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/poll.h"
-#include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
@@ -335,6 +334,11 @@ static json_t *rolling_about(const struct rolling *rolling)
     json_object_set_new(about, "for_each_node", json_string(line.data + command_at));
     if (rolling->syncs)
         json_object_set_new(about, "full_sync", json_string(nodes->items[done].id.text));
+    /* Until it is restarted, the node itself reports whether it has skipped writes. */
+    int index = model_find_id(rolling->cli->model, &nodes->items[done].id);
+    if (index != MODEL_NOBODY && !cli_nodes_include(rolling->named, &nodes->items[done].id))
+        json_object_set_new(
+            about, "complete_run_id", json_string(rolling->cli->model->nodes[index]->run_id));
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
 }
@@ -397,43 +401,17 @@ static int rolling_check_hosts(
     return CLI_DONE;
 }
 
-/* An earlier run may have been interrupted between the restart of a node and its full sync. */
-static int rolling_check_unsynced(
-    struct cli *cli, const struct cli_nodes *named, const char *program)
-{
-    struct operation_entries entries;
-    int code = CLI_DONE;
-    interrupted_read(cli->model, &entries);
-    for (size_t i = 0; code == CLI_DONE && i < entries.count; i++) {
-        const char *text = json_string_value(json_object_get(entries.items[i].about, "full_sync"));
-        struct node_id id;
-        int node = text != NULL && node_id_parse(bytes_of(text), &id)
-                       ? model_find_id(cli->model, &id)
-                       : MODEL_NOBODY;
-        if (node != MODEL_NOBODY && !entries.items[i].running &&
-            rolling_to_runs(cli->model, &id, program) && !cli_nodes_include(named, &id))
-            code = cli_fail(cli, CLI_PROBLEM,
-                "%s may lack writes, because an earlier run ended before its full sync. Continue "
-                "with slotctl resume %u",
-                finding_node_name(cli->model, node).text, entries.items[i].number);
-    }
-    operation_file_free_all(&entries);
-    return code;
-}
-
-/* Leaves out the nodes that already run the program, unless they are `named` by --full-sync, and
+/* Leaves out the nodes that already run the program, unless they need a full sync, and
  * checks that it can replace the others. */
 static int rolling_prepare_replacement(
     struct cli *cli, struct cli_nodes *nodes, const struct cli_nodes *named, const char *program)
 {
     size_t left = 0;
     bool checked;
-    int code = rolling_check_unsynced(cli, named, program);
-    if (code != CLI_DONE)
-        return code;
     for (size_t i = 0; i < nodes->count; i++)
         if (!rolling_to_runs(cli->model, &nodes->items[i].id, program) ||
-            cli_nodes_include(named, &nodes->items[i].id))
+            cli_nodes_include(named, &nodes->items[i].id) ||
+            cli->model->nodes[model_find_id(cli->model, &nodes->items[i].id)]->unsynced_by != 0)
             nodes->items[left++] = nodes->items[i];
     nodes->count = left;
     if (left == 0) {
@@ -441,7 +419,7 @@ static int rolling_prepare_replacement(
         cli_set(cli, "nodes_done", json_integer(0));
         return CLI_DONE;
     }
-    code = rolling_to_check_nodes(cli, nodes, program);
+    int code = rolling_to_check_nodes(cli, nodes, program);
     if (code == CLI_DONE)
         code = rolling_to_check_commands(cli, program, &checked);
     if (code == CLI_DONE)

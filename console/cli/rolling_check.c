@@ -27,9 +27,9 @@ static int rolling_check_gaps(struct cli *cli, int replica, bool restarts)
             "%s, and a restart would hide that. If the command upgrades it, add --full-sync "
             "%s; otherwise use slotctl replace",
             recovery_describe_skipped(model, replica).text, finding_node_name(model, replica).text);
-    if (model_node_has_skipped_writes(node))
+    if (model_node_may_lack_writes(node))
         return cli_fail(cli, CLI_PROBLEM, "%s; %s", recovery_describe_skipped(model, replica).text,
-            recovery_skipped_advice);
+            recovery_advise_on_skipped(node).text);
     if (model_missing_keys(model, node) > 0 && !replica_json_explains_missing_keys(model, replica))
         return cli_fail(cli, CLI_PROBLEM,
             "replica %s is missing keys, and a restart doesn't bring them back; slotctl check "

@@ -365,7 +365,7 @@ static void findings_find_incomplete(
         int64_t count = model_missing_keys(model, node);
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool has_skipped = primary != MODEL_NOBODY && finding_has_figures(node) &&
-                           node->figures.link_up && model_node_has_skipped_writes(node);
+                           node->figures.link_up && model_node_may_lack_writes(node);
         if ((count == 0 && !has_skipped) || model_misplaced_keys(model, node) > 0 ||
             replica_json_explains_missing_keys(model, i) || model_keeps_skipped_writes(model, node))
             continue;
@@ -376,7 +376,7 @@ static void findings_find_incomplete(
         if (count == 0) {
             finding_advise(finding_add(findings, row, model, i, "%s",
                                recovery_describe_skipped(model, i).text),
-                "%s", recovery_skipped_advice);
+                "%s", recovery_advise_on_skipped(node).text);
             continue;
         }
         struct finding *finding = finding_add(findings, row, model, i,
@@ -385,9 +385,9 @@ static void findings_find_incomplete(
             finding_node_name(model, i).text, format_count(&missing, count),
             format_keys(&all, its->keys), finding_node_name(model, primary).text);
         if (findings_would_evict_again(node, model->nodes[primary]))
-            finding_advise(
-                finding, "it evicts keys because replica-ignore-maxmemory is no, so raise its "
-                         "maxmemory above its primary's used_memory, and then run slotctl fix");
+            finding_advise(finding,
+                "it evicts keys because replica-ignore-maxmemory is no, so raise its "
+                "maxmemory above its primary's used_memory, and then run slotctl fix");
         else if (model_node_reads_all(node, model->nodes[primary]))
             finding_set_repair(finding, model, REPAIR_COPY, MODEL_NOBODY);
         else

@@ -61,10 +61,10 @@ bool guard_check_skipped(const struct model *model, int replica, struct error *e
             finding_node_name(model, replica).text,
             format_keys(&keys, model_missing_keys(model, node)),
             finding_node_name(model, replica).text);
-    return !model_node_has_skipped_writes(node) || replica_json_is_only_copy(model, replica) ||
+    return !model_node_may_lack_writes(node) || replica_json_is_only_copy(model, replica) ||
            error_set(error, "%s: %s. Or run slotctl failover %s with --accept-loss",
-               recovery_describe_skipped(model, replica).text, recovery_skipped_advice,
-               finding_node_name(model, replica).text);
+               recovery_describe_skipped(model, replica).text,
+               recovery_advise_on_skipped(node).text, finding_node_name(model, replica).text);
 }
 
 bool guard_check_hand_over(const struct model *model, int replica, int primary, struct error *error)

@@ -402,8 +402,8 @@ static bool model_is_better_replica(
     /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;
-    if (a->figures.link_up && model_node_has_skipped_writes(a) != model_node_has_skipped_writes(b))
-        return model_node_has_skipped_writes(b);
+    if (a->figures.link_up && model_node_may_lack_writes(a) != model_node_may_lack_writes(b))
+        return model_node_may_lack_writes(b);
     if (model_has_more_keys_at_same_offset(a, b) || model_has_more_keys_at_same_offset(b, a))
         return model_has_more_keys_at_same_offset(a, b);
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);

@@ -243,6 +243,12 @@ bool model_node_has_skipped_writes(const struct model_node *node)
     return node->figures.has_rejected && !model_node_is_slotd(node);
 }
 
+bool model_node_may_lack_writes(const struct model_node *node)
+{
+    return model_node_has_skipped_writes(node) ||
+           (node->unsynced_by != 0 && !node->awaits_full_sync);
+}
+
 bool model_node_ignores_maxmemory(const struct model_node *node)
 {
     return strcmp(node->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "yes") == 0;

@@ -268,6 +268,9 @@ struct model_node {
     int64_t slowest_poll_ms; /* since the last sample of PINGs */
     struct model_pings pings;
     bool no_failover;
+    /* The unfinished `rolling` that has restarted this replica, and ended before its full sync;
+     * 0: none. Set by last_seen_update(). */
+    unsigned unsynced_by;
     bool awaits_full_sync; /* rolling will resynchronize it, so its misplaced keys are ignored */
 
     bool has_view;   /* it has answered CLUSTER NODES */
@@ -422,6 +425,8 @@ bool model_node_reads_only_some(const struct model_node *node, const struct mode
 bool model_node_reads_all(const struct model_node *node, const struct model_node *other);
 /* Whether it has rejected a replicated command, and continued. slotd would resynchronize. */
 bool model_node_has_skipped_writes(const struct model_node *node);
+/* The same, or a restart may have hidden that: see unsynced_by. */
+bool model_node_may_lack_writes(const struct model_node *node);
 /* Whether it is known not to evict keys while it is a replica. */
 bool model_node_ignores_maxmemory(const struct model_node *node);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show

@@ -403,8 +403,8 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
 /* Whether replica a is preferable if it has no less data than b. */
 static bool recovery_is_safer(const struct model *model, int a, int b)
 {
-    bool a_skips = model_node_has_skipped_writes(model->nodes[a]),
-         b_skips = model_node_has_skipped_writes(model->nodes[b]);
+    bool a_skips = model_node_may_lack_writes(model->nodes[a]),
+         b_skips = model_node_may_lack_writes(model->nodes[b]);
     return a_skips != b_skips ? b_skips
                               : clocks_expire_early(model, b) && !clocks_expire_early(model, a);
 }

@@ -82,19 +82,37 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
     return text;
 }
 
+static const char *recovery_skipped_cause(const struct model_node *replica)
+{
+    return model_node_has_skipped_writes(replica)
+               ? "has rejected a replicated command"
+               : "was part of a rolling restart that ended before its full sync";
+}
+
 struct finding_text recovery_describe_skipped(const struct model *model, int replica)
 {
     struct finding_text text;
-    text_print(text.text, sizeof text.text,
-        "replica %s has rejected a replicated command, so it may lack writes",
-        finding_node_name(model, replica).text);
+    text_print(text.text, sizeof text.text, "replica %s %s, so it may lack writes",
+        finding_node_name(model, replica).text, recovery_skipped_cause(model->nodes[replica]));
     return text;
 }
 
-const char recovery_skipped_advice[] =
-    "a restart doesn't bring back what it has skipped, so use slotctl replace with an empty node "
-    "that runs the same server as its primary. If its log shows that the command was harmless, or "
-    "it has had a full sync since, run CONFIG RESETSTAT on it instead";
+struct finding_text recovery_advise_on_skipped(const struct model_node *replica)
+{
+    struct finding_text text = {
+        "a restart doesn't bring back what it has skipped, so use slotctl replace with an empty "
+        "node "
+        "that runs the same server as its primary. If its log shows that the command was harmless, "
+        "or "
+        "it has had a full sync since, run CONFIG RESETSTAT on it instead"
+    };
+    if (!model_node_has_skipped_writes(replica))
+        text_print(text.text, sizeof text.text,
+            "continue with slotctl resume %u, or add --forget to that command if the replica has "
+            "had a full sync since",
+            replica->unsynced_by);
+    return text;
+}
 
 struct finding_text recovery_describe_strays(
     const struct model *model, const struct recovery *recovery)
@@ -149,9 +167,9 @@ struct finding_text recovery_describe_copy(
              !replica->figures.link_up && replica->figures.link_down_for < 0)
         len += text_print(text.text + len, sizeof text.text - len,
             ", but has not been connected since its start or its last change of primary");
-    if (model_node_has_skipped_writes(replica))
+    if (model_node_may_lack_writes(replica))
         len += text_print(text.text + len, sizeof text.text - len,
-            " (it has rejected a replicated command, so some values may be outdated)");
+            " (it %s, so some values may be outdated)", recovery_skipped_cause(replica));
     if (recovery->diverged != NULL)
         len += text_print(text.text + len, sizeof text.text - len,
             ", while replica %s has %s from another replication history",

@@ -14,9 +14,9 @@ void recovery_advise_during_load(
     const struct model *model, int primary, int replica, char *text, size_t size);
 /* Sets the refusal for a replica for which recovery_may_load_last_copy is true. Returns false. */
 bool recovery_fail_loading(const struct model *model, int replica, struct error *error);
-/* For a replica with model_node_has_skipped_writes(), and what to do about it. */
+/* For a replica with model_node_may_lack_writes(), and what to do about it. */
 struct finding_text recovery_describe_skipped(const struct model *model, int replica);
-extern const char recovery_skipped_advice[];
+struct finding_text recovery_advise_on_skipped(const struct model_node *replica);
 /* For a replica with model_has_surplus(), e.g. "replica 7004 has 9 keys more than its primary
  * 7001". */
 struct finding_text recovery_describe_surplus(const struct model *model, int replica);

@@ -211,6 +211,28 @@ int interrupted_find_restarted(const struct model *model)
     return found;
 }
 
+static bool interrupted_left_unsynced(
+    const struct operation_entry *entry, const struct model_node *node)
+{
+    const char *id = json_string_value(json_object_get(entry->about, "full_sync")),
+               *run_id = json_string_value(json_object_get(entry->about, "complete_run_id"));
+    return !entry->running && node->replica && id != NULL && strcmp(id, node->id.text) == 0 &&
+           (run_id == NULL || strcmp(run_id, node->run_id) != 0);
+}
+
+void interrupted_mark_unsynced(struct model *model)
+{
+    struct operation_entries entries;
+    operation_file_read_all(&entries);
+    for (size_t n = 0; n < model->node_count; n++) {
+        model->nodes[n]->unsynced_by = 0;
+        for (size_t i = 0; i < entries.count; i++)
+            if (interrupted_left_unsynced(&entries.items[i], model->nodes[n]))
+                model->nodes[n]->unsynced_by = entries.items[i].number;
+    }
+    operation_file_free_all(&entries);
+}
+
 struct slot_set interrupted_find_arriving(const struct model *model, int primary)
 {
     struct operation_entries entries;

@@ -20,6 +20,8 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 /* A primary that has restarted since an unfinished operation began to move slots from or to it, and
  * had no append-only file then; or MODEL_NOBODY. */
 int interrupted_find_restarted(const struct model *model);
+/* Sets unsynced_by of all nodes. */
+void interrupted_mark_unsynced(struct model *model);
 /* The slots that unfinished operations were moving to the shard of this primary. */
 struct slot_set interrupted_find_arriving(const struct model *model, int primary);
 /* The number of an unfinished operation that may have left keys on this primary, although no node

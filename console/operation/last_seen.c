@@ -535,6 +535,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     state_file_unlock(lock);
     json_decref(all);
     last_seen_mark_nodes(model, &losses);
+    interrupted_mark_unsynced(model);
     state_file_find_damaged(losses.dismissed, model->damaged_file, sizeof model->damaged_file);
     if (reports) {
         last_seen_report(&model->log, &losses);

@@ -158,7 +158,7 @@ static struct finding_text plan_failover_describe_gap(
             format_keys(&keys, missing), finding_node_name(model, primary).text);
     else if (holder != MODEL_NOBODY)
         text = recovery_describe_surplus(model, holder);
-    else if (model_node_has_skipped_writes(model->nodes[replica]))
+    else if (model_node_may_lack_writes(model->nodes[replica]))
         text = recovery_describe_skipped(model, replica);
     return text;
 }

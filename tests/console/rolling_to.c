@@ -219,6 +219,12 @@ Test(console_rolling_to, the_need_for_a_full_sync_outlasts_a_failed_command, LON
     cr_assert_eq(roll("", newer, NULL), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("--at %d --full-sync %d", port, port)), "%s",
         slotctl_output);
+    wait_until(30000, node_in_sync(cluster->nodes[0], cluster->nodes[1]));
+    const char *const commands[] = { "check", "rolling true", scratch_printf("failover %d", port) };
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        cr_assert(slotctl("-p %d --yes %s", port, commands[i]) >= 0 &&
+                      slotctl_printed("ended before its full sync"),
+            "%s", slotctl_output);
     before_stop = NULL;
     cr_assert_eq(restart_for("resume 1", newer, NULL), 0, "%s", slotctl_output);
     expect_increments(cluster->nodes[0], "2");
