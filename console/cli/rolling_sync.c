@@ -13,6 +13,14 @@ static const struct model_node *rolling_sync_primary(const struct model *model, 
     return primary != MODEL_NOBODY && model->nodes[node]->replica ? model->nodes[primary] : NULL;
 }
 
+/* slotd has the commands of both Redis and Valkey. */
+static bool rolling_sync_may_skip(const char *version, const struct model_node *primary)
+{
+    return model_node_is_slotd(primary) && strncmp(version, "slotd ", 6) != 0
+               ? version[0] != '\0'
+               : !model_version_reads(version, primary->figures.version);
+}
+
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
 {
     int index = model_find_id(model, id);
@@ -22,7 +30,7 @@ bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
     int other =
         node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
     return other != MODEL_NOBODY && (node->replica || node->slot_count > 0) &&
-           (!model_version_reads(node->figures.version, model->nodes[other]->figures.version) ||
+           (rolling_sync_may_skip(node->figures.version, model->nodes[other]) ||
                model_node_may_misplace_keys(node));
 }
 
@@ -63,21 +71,16 @@ struct rolling_sync rolling_sync_begin(
 bool rolling_sync_has_become_needed(
     const struct model *model, const struct node_id *id, const struct rolling_sync *before)
 {
-    int index = model_find_id(model, id);
-    const struct model_node *primary = rolling_sync_primary(model, index);
-    if (primary == NULL)
-        return false;
-    const struct model_node *newer = model_node_is_slotd(primary) ? model->nodes[index] : primary;
-    return !model_version_reads(before->version, newer->figures.version);
+    const struct model_node *primary = rolling_sync_primary(model, model_find_id(model, id));
+    return primary != NULL && rolling_sync_may_skip(before->version, primary);
 }
 
 /* The primary's count of full syncs would prove nothing: it includes those of other replicas, and
  * backups. */
-static bool rolling_sync_has_happened(const struct model_node *node,
+static bool rolling_sync_has_happened(
     const struct model_node *primary, const struct rolling_sync *before)
 {
-    return strcmp(node->run_id, before->run_id) != 0 &&
-           strcmp(primary->run_id, before->primary_run_id) == 0 &&
+    return strcmp(primary->run_id, before->primary_run_id) == 0 &&
            primary->figures.partial_syncs == before->partial_syncs;
 }
 
@@ -115,7 +118,8 @@ int rolling_sync_finish(
             "%s needs a full sync, but is not a replica now; slotctl check shows the state of its "
             "shard",
             node->name);
-    if (rolling_sync_has_happened(model->nodes[index], primary, before))
+    bool has_restarted = strcmp(model->nodes[index]->run_id, before->run_id) != 0;
+    if (has_restarted ? rolling_sync_has_happened(primary, before) : !before->is_required)
         return CLI_DONE;
     if (!model_node_is_slotd(model->nodes[index]) &&
         !model_node_reads_now(model->nodes[index], primary))
@@ -129,7 +133,7 @@ int rolling_sync_finish(
     cli_print(cli, "%s may have %s, so it needs a full sync\n", node->name,
         model_node_may_misplace_keys(model->nodes[index])
             ? "applied writes to the wrong database since its restart"
-            : "skipped commands before its upgrade");
+            : "skipped commands before its restart");
     code = plan_full_sync(model, index, &plan, &error)
                ? cli_plan_run(cli, &plan)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

@@ -8,7 +8,7 @@
 #include "console/cli/cli_nodes.h"
 
 /* Whether the node is older than its primary, or than the replica that would take over from it, or
- * may misplace keys. */
+ * may misplace keys. Redis and Valkey count as older than slotd. */
 bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
 /* Whether the node is a replica that is likely to lack writes already. */
 bool rolling_sync_lacks_writes(const struct model *model, const struct node_id *id);
@@ -27,8 +27,7 @@ struct rolling_sync {
 /* The node must be in the model. */
 struct rolling_sync rolling_sync_begin(
     struct model *model, const struct node_id *id, bool is_required);
-/* Whether a newer server has become the node's primary while its command was running, or a
- * replica of slotd has been upgraded, and may now know commands that it used to skip. */
+/* Whether a newer server has become the node's primary while its command was running. */
 bool rolling_sync_has_become_needed(
     const struct model *model, const struct node_id *id, const struct rolling_sync *before);
 /* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A
