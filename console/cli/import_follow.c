@@ -36,6 +36,7 @@ enum {
     LOG_EVERY_MS = 10000,   /* where the output isn't a terminal */
     CHECK_EVERY_MS = 10000, /* whether the cluster has lost keys */
     NAMES_MAX = 1 << 30,    /* bytes of memory for the names of changed keys */
+    DELETED_MAX = 1 << 28,  /* the same for deleted keys */
     NAME_OVERHEAD = 100,
 };
 
@@ -45,7 +46,8 @@ struct follow_source {
     struct changed_keys *feed; /* owned */
     json_t *changed;           /* owned; {"DATABASE": {"KEY": null}} */
     size_t changed_bytes;
-    json_t *strays; /* owned; like `changed`; some may have been deleted instead */
+    json_t *strays;  /* owned; like `changed`; some may have been deleted instead */
+    json_t *deleted; /* owned; like `changed`; some may exist again */
 };
 
 /* A node of the cluster, as it was when it was first seen as a primary. */
@@ -66,9 +68,12 @@ struct import_follow {
     int64_t checked;           /* client_now() when they were last asked */
     struct slot_set unwatched; /* slots that one of them may have had before it was seen */
     struct slot_set deleted;   /* slots in which keys were deleted */
+    struct slot_set forgotten; /* those in which the name of such a key was not kept */
     size_t changed_bytes;      /* of all sources */
+    size_t deleted_bytes;      /* the same */
     size_t stray_bytes;        /* the same */
-    json_t *libraries; /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
+    json_t *libraries;      /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
+    json_t *past_libraries; /* owned; the same for the changes that have been copied */
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
     struct event *signal;        /* owned */
@@ -161,10 +166,20 @@ static void follow_check_primaries(struct import_follow *follow)
         follow_check_view(follow, &follow->sources[i].address);
 }
 
+static void follow_note_deletion(struct follow_source *source, uint64_t database, struct bytes name)
+{
+    struct import_follow *follow = source->follow;
+    slot_set_add(&follow->deleted, slot_of_key(name));
+    if (follow->deleted_bytes < DELETED_MAX)
+        follow->deleted_bytes += follow_add_name(source->deleted, database, name);
+    else
+        slot_set_add(&follow->forgotten, slot_of_key(name));
+}
+
 /* Deletes the keys of the group that the source no longer has. A flush may have removed them after
  * the stream had named them, so the streams of the nodes that were asked are read to their end
  * first. */
-static void follow_delete_gone(struct follow_source *source, size_t count)
+static void follow_delete_gone(struct follow_source *source, uint64_t database, size_t count)
 {
     struct import_follow *follow = source->follow;
     struct import *import = follow->import;
@@ -178,7 +193,7 @@ static void follow_delete_gone(struct follow_source *source, size_t count)
             changed_keys_catch_up(follow->sources[i].feed);
     for (size_t i = 0; i < count && !follow_has_failed(follow); i++) {
         if (import->keys[i].gone) {
-            slot_set_add(&follow->deleted, slot_of_key(import->keys[i].name));
+            follow_note_deletion(source, database, import->keys[i].name);
             cli_keys_delete(import->written, import->from.target, import->keys[i].name);
         }
     }
@@ -205,7 +220,7 @@ static void follow_copy_database(
                 (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) };
         import_copy_group(import, count);
         if (deletes)
-            follow_delete_gone(source, count);
+            follow_delete_gone(source, number, count);
     }
 }
 
@@ -245,7 +260,8 @@ static void follow_copy_functions(struct import_follow *follow)
     for (void *at = json_object_iter(deleted); ok && at != NULL;
          at = json_object_iter_next(deleted, at))
         ok = cli_functions_delete(import->cli, bytes_of(json_object_iter_key(at)), import->written);
-    json_decref(deleted);
+    json_object_update_new(deleted, follow->past_libraries);
+    follow->past_libraries = deleted;
     cli_progress_end(import->cli);
     if (ok)
         cli_functions_load(import->cli, &import->functions, true, import->written, NULL);
@@ -364,7 +380,7 @@ static const char *follow_find_loss(struct import_follow *follow, const struct m
 {
     const struct follow_target *target = follow_find_target(follow, node);
     if (target == NULL) /* a node is empty when it joins */
-        return node->figures.loaded_keys > 0 && slot_set_overlaps(&node->slots, &follow->deleted)
+        return node->figures.loaded_keys > 0 && slot_set_overlaps(&node->slots, &follow->forgotten)
                    ? "has loaded keys from a file or a primary, and may have some that were deleted"
                    : NULL;
     if (strcmp(target->run_id, node->run_id) != 0)
@@ -426,30 +442,52 @@ static void follow_check_cluster(struct import_follow *follow)
         follow_note_primaries(follow, model);
 }
 
+/* The source is asked for each key, because it may have been created again. */
+static void follow_repeat_deletions(struct import_follow *follow)
+{
+    follow->deleted_bytes = 0;
+    for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++) {
+        json_t *names = follow->sources[i].deleted;
+        follow->sources[i].deleted = json_object();
+        follow_copy_names(&follow->sources[i], names, true);
+    }
+}
+
 /* A new primary may have been restarted without its keys before it was first seen. */
 static void follow_watch_cluster(struct import_follow *follow)
 {
     follow_check_cluster(follow);
     if (!follow_has_failed(follow) && !slot_set_is_empty(&follow->unwatched))
         follow_copy_again(follow, &follow->unwatched);
+    if (slot_set_overlaps(&follow->unwatched, &follow->deleted))
+        follow_repeat_deletions(follow);
     follow->unwatched = (struct slot_set){ 0 };
 }
 
-/* A replica has taken over in this cluster, and may lack writes. Keys can be copied again, but the
- * names of the deleted ones are no longer known. */
+/* A replica may have taken over in this cluster, and may lack writes. */
 static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *keys)
 {
     struct import *import = follow->import;
     follow_check_cluster(follow);
-    if (slot_set_overlaps(keys->only, &follow->deleted))
-        import_keep_failure(import, "a replica has taken over in this cluster, and may still "
-                                    "have keys that were deleted");
+    if (slot_set_overlaps(keys->only, &follow->forgotten))
+        import_keep_failure(import,
+            "a primary has been replaced or emptied in this cluster, which may still "
+            "have keys that were deleted");
     import_check_sources(import);
     import_look_at_moves(import);
     import_copy_sources(import, keys);
     if (import->outdated || import_look_at_moves(import))
         import_keep_failure(
             import, "slots are being moved on the source: some keys may be missing");
+    import->written = keys;
+    import->changed = true;
+    if (slot_set_overlaps(keys->only, &follow->deleted))
+        follow_repeat_deletions(follow);
+    if (follow->libraries == NULL)
+        follow->libraries = json_copy(follow->past_libraries);
+    if (!follow_has_failed(follow))
+        follow_copy_changes(follow); /* the scan has made the source delete its expired keys */
+    import->changed = false;
 }
 
 /* --- the user --- */
@@ -609,6 +647,7 @@ struct import_follow *import_follow_start(struct import *import)
         source->address = import->sources[follow->source_count++];
         source->changed = json_object();
         source->strays = json_object();
+        source->deleted = json_object();
         source->feed = changed_keys_start(import->client, &source->address,
             &(struct changed_keys_receiver){
                 follow_on_key, follow_on_functions, follow_on_failure, source });
@@ -624,9 +663,11 @@ void import_follow_free(struct import_follow *follow)
         changed_keys_free(follow->sources[i].feed);
         json_decref(follow->sources[i].changed);
         json_decref(follow->sources[i].strays);
+        json_decref(follow->sources[i].deleted);
     }
     event_free(follow->signal);
     json_decref(follow->libraries);
+    json_decref(follow->past_libraries);
     free(follow->sources);
     free(follow->targets);
     free(follow);

@@ -341,23 +341,30 @@ Test(console_follow, continues_after_a_deletion_that_is_denied, CASE_TEST)
     node_expect(target->nodes[0], "2", "GET public");
 }
 
-Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
+Test(console_follow, repeats_a_deletion_that_a_promoted_replica_has_missed)
 {
     struct node *source = node_start("%s", quick_sync);
     target = cluster_start(1, 1, "%s", quick_sync);
     struct node *primary = target->nodes[0], *replica = target->nodes[1];
     node_expect(source, "OK", "MSET a 1 b 2");
+    node_expect(source, "old", "FUNCTION LOAD %s",
+        "#!lua name=old\nredis.register_function('f', function() end)");
     start_import(source, "");
     wait_until_following();
     wait_until(30000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(primary, "1", "CLIENT KILL TYPE replica");
-    node_expect(source, "1", "DEL a");
+    node_expect(source, "OK", "FUNCTION DELETE old");
+    node_expect(source, "2", "DEL a b");
+    wait_until(30000, node_integer(primary, "DBSIZE") == 0);
+    node_expect(source, "OK", "SET b new");
     wait_until(30000, node_integer(primary, "DBSIZE") == 1);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(30000, node_has_role(primary, "slave"));
-    kill(import, SIGUSR1);
-    expect_end(1, "may still have keys that were deleted");
+    finish_import();
+    node_expect(replica, "0", "EXISTS a");
+    node_expect(replica, "new", "GET b");
+    node_expect(replica, "[]", "FUNCTION LIST");
 }
 
 /* In the end, all slots have the same owner as at the start. */
