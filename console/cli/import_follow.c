@@ -649,8 +649,8 @@ struct import_follow *import_follow_start(struct import *import)
         source->strays = json_object();
         source->deleted = json_object();
         source->feed = changed_keys_start(import->client, &source->address,
-            &(struct changed_keys_receiver){
-                follow_on_key, follow_on_functions, follow_on_failure, source });
+            &(struct changed_keys_receiver){ follow_on_key, follow_on_functions, follow_on_failure,
+                source, import->databases.only });
     }
     return follow;
 }

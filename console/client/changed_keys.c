@@ -276,6 +276,14 @@ static void changed_keys_take_flush(
         BYTES_SHOWN(argv[0], 20));
 }
 
+static void changed_keys_take_flushdb(
+    struct changed_keys *feed, const struct bytes *argv, size_t argc)
+{
+    int64_t only = feed->receiver.only_database;
+    if (only < 0 || (uint64_t)only == feed->database)
+        changed_keys_take_flush(feed, argv, argc);
+}
+
 static void changed_keys_take_function(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)
 {
@@ -312,7 +320,7 @@ static const struct {
     { "georadiusbymember", changed_keys_take_store },
     { "function", changed_keys_take_function },
     { "flushall", changed_keys_take_flush },
-    { "flushdb", changed_keys_take_flush },
+    { "flushdb", changed_keys_take_flushdb },
     { "swapdb", changed_keys_take_flush },
     { "cluster", changed_keys_take_cluster },
     { "trimslots" }, /* Redis 8.4 deletes the keys of slots that another node has now */

@@ -22,6 +22,7 @@ struct changed_keys_receiver {
      * change that can't be expressed by the names of keys, such as FLUSHALL. */
     void (*fail)(void *context, const char *error);
     void *context;
+    int64_t only_database; /* FLUSHDB of any other is ignored; negative: none is */
 };
 
 /* Connects as a replica. Runs the event loop until the primary has agreed; every write after that

@@ -702,3 +702,18 @@ Test(console_follow, a_renamed_move_or_copy_is_followed_to_its_database, LONG_TE
         cr_expect_eq(node_integer(node, "DBSIZE"), 2 * (i + 1), "%s", node_program(source));
     }
 }
+
+Test(console_follow, a_flush_of_another_database_is_ignored, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    node_expect(source, "OK", "SET a 1");
+    start_import(source, "--from-database 0");
+    wait_until_following();
+    node_expect(source, "OK", "SELECT 5");
+    node_expect(source, "OK", "FLUSHDB");
+    node_expect(source, "OK", "SELECT 0");
+    node_expect(source, "OK", "SET b 1");
+    wait_until(30000, cluster_count_keys(target) == 2);
+    node_expect(source, "OK", "FLUSHDB");
+    expect_end(1, "a client ran FLUSHDB");
+}
