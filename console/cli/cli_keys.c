@@ -461,8 +461,9 @@ bool cli_keys_finish(struct cli_keys *keys)
 
 /* --- primaries that restart or are replaced --- */
 
-const char cli_keys_old_values[] = "a primary was restarted or replaced in the meantime, so keys "
-                                   "that were written there may have their old values again";
+const char cli_keys_old_values[] =
+    "a primary was restarted, replaced or emptied in the meantime, so keys "
+    "that were written there may have their old values again";
 
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name)
 {
@@ -655,7 +656,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     keys->rerouted = again.rerouted;
     keys->may_have_old_values |= again.existing.count > 0;
     if (again.written > 0 || again.existing.count > 0)
-        cli_print(keys->cli, "a primary was restarted or replaced in the meantime\n");
+        cli_print(keys->cli, "a primary was restarted, replaced or emptied in the meantime\n");
     if (again.written > 0)
         cli_print(keys->cli, "  %s written again, even if clients had deleted them\n",
             format_keys(&count, again.written));
