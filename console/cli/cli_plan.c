@@ -402,8 +402,31 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     if (reports_loss && cli->file == NULL && plan->step_count > 0 && plan->finding[0] == '\0')
         code = cli_fail(
             cli, CLI_PROBLEM, "the plan succeeded, but keys may have been lost earlier: see above");
+    if (code == CLI_DONE && cli->file == NULL &&
+        (plan->kind == PLAN_RESHARD || plan->kind == PLAN_REBALANCE)) {
+        json_t *about = operation_about_plan(plan);
+        code = cli_plan_check_emptied(cli, about);
+        json_decref(about);
+    }
     plan_free(plan);
     return code;
+}
+
+int cli_plan_check_emptied(struct cli *cli, const json_t *about)
+{
+    if (cli->options.dry_run || json_object_size(json_object_get(about, "empties")) == 0)
+        return CLI_DONE;
+    const struct model *model = cli_model(cli);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    int node = operation_about_find_refilled(about, model);
+    if (node == MODEL_NOBODY)
+        return CLI_DONE;
+    struct finding_text name = finding_node_name(model, node);
+    return cli_fail(cli, CLI_PROBLEM,
+        "%s is not empty. If it has received slots from another operation, run slotctl rebalance "
+        "--weight %s=0. If it has taken over in another shard, fail over to one of its replicas",
+        name.text, name.text);
 }
 
 /* --- commands with several plans --- */

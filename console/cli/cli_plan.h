@@ -9,6 +9,10 @@
  * plan. Returns the exit code. */
 int cli_plan_run(struct cli *cli, struct plan *plan);
 
+/* Fails if a node that a finished operation was to empty has received other slots meanwhile.
+ * Returns the exit code. */
+int cli_plan_check_emptied(struct cli *cli, const json_t *about);
+
 /* Asks for confirmation at the terminal, unless --yes was given. Returns false and stores the error
  * if the answer is not yes, or if the cluster has changed meanwhile (baseline.h). */
 bool cli_plan_confirm(struct cli *cli, const char *question);

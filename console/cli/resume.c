@@ -167,25 +167,12 @@ static int resume_fail_gone(
             "resume %u --forget removes the operation from the list",
             back ? "undone" : "finished", gone, entry->number);
     return cli_fail(cli, CLI_PROBLEM,
-        "this operation can't be %s, because node %.8s is no longer in the cluster. That node may "
-        "have the only copy of the keys that were moved to it, so copy its files before you start "
+        "this operation can't be %s, because node %.8s is no longer in the cluster. Unless it was "
+        "emptied first, that node may have the only copy of any keys that were moved to it, so "
+        "copy its files before you start "
         "it, and then run slotctl fix. To continue without it, run slotctl resume %u --forget, "
         "and repeat the command with another node",
         back ? "undone" : "finished", gone, entry->number);
-}
-
-/* resume moves only the slots of the original plan, not those that a node has received since. */
-static void resume_warn_of_refilled(struct cli *cli, const json_t *about)
-{
-    const struct model *model = cli_model(cli);
-    int node = model != NULL ? operation_about_find_refilled(about, model) : MODEL_NOBODY;
-    if (node == MODEL_NOBODY)
-        return;
-    struct finding_text name = finding_node_name(model, node);
-    cli_print(cli,
-        "warning: %s is not empty, because it has received other slots meanwhile; slotctl "
-        "rebalance --weight %s=0 moves them, too\n",
-        name.text, name.text);
 }
 
 struct resume_nodes {
@@ -309,9 +296,6 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;
     code = batch_run_lines(cli, lines);
-    if (code == CLI_DONE && !back && !cli->options.dry_run &&
-        json_object_size(json_object_get(entry->about, "empties")) > 0)
-        resume_warn_of_refilled(cli, entry->about);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)
         code = resume_fail_gone(cli, entry, gone, back);
@@ -340,7 +324,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         return cli_fail(cli, CLI_PROBLEM,
             "the operation has been %s, but keys may have been lost: see above",
             back ? "undone" : "finished");
-    return code;
+    return code == CLI_DONE && !back ? cli_plan_check_emptied(cli, entry->about) : code;
 }
 
 static bool resume_read_number(

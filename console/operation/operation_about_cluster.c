@@ -235,19 +235,12 @@ int operation_about_find_moved(
 
 int operation_about_find_refilled(const json_t *about, const struct model *model)
 {
-    size_t i;
     const char *id;
-    json_t *value, *step;
+    json_t *value;
     json_object_foreach(json_object_get(about, "empties"), id, value)
     {
         int node = operation_about_find_heir(model, about, id);
-        bool is_refilled = node != MODEL_NOBODY && model->nodes[node]->slot_count > 0;
-        json_array_foreach(json_object_get(about, "steps"), i, step)
-        {
-            const char *target = json_string_value(json_object_get(step, "node"));
-            is_refilled &= operation_about_find_primary(model, about, target) != node;
-        }
-        if (is_refilled)
+        if (node != MODEL_NOBODY && model->nodes[node]->slot_count > 0)
             return node;
     }
     return MODEL_NOBODY;

@@ -291,19 +291,19 @@ Test(console_interrupted, the_weight_of_an_emptied_node_does_not_apply_to_its_ne
     wait_until(30000, node_in_sync(cluster->nodes[2], cluster->nodes[0]));
     cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("is in another shard now"), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
-    cr_expect_not(slotctl_printed("is not empty"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("fail over to one of its replicas"), "%s", slotctl_output);
     wait_until(20000, cluster_owner_of_slot(cluster, CLUSTER_FEW_SLOTS) == cluster->nodes[0]);
 }
 
-Test(console_interrupted, resume_warns_if_a_node_with_weight_0_keeps_new_slots, VARIANT_TEST)
+Test(console_interrupted, resume_fails_if_a_node_with_weight_0_keeps_new_slots, VARIANT_TEST)
 {
     struct cluster *cluster = empty_one_of_two();
     int port = node_port(cluster->nodes[2]), second = node_port(cluster->nodes[1]);
     cr_assert_eq(slotctl("-p %d --yes fix slots-open", port), 0, "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 12000", port, second), 0, "%s",
         slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("%d is not empty", second)), "%s", slotctl_output);
 }
 
