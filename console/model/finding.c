@@ -257,7 +257,7 @@ struct finding_text finding_node_state(const struct model_node *node)
     }
     if (node->misplaced && node->contact == MODEL_OTHER_NODE) {
         text_print(state.text, sizeof state.text,
-            "is running, but the address that it announces, %s:%u, belongs to another node",
+            "can't be reached: the address that it announces, %s:%u, belongs to another node",
             node->address.ip, node->address.port);
         return state;
     }

@@ -293,11 +293,18 @@ static const char *model_last_replid(const struct model_node *node)
     return node->last_seen.is_replica || node->last_seen.slots == 0 ? "" : node->last_seen.replid;
 }
 
-/* Until it has synchronized, it has the replication ID of its previous primary. */
+/* Until it has synchronized, it has the replication ID of its previous primary. Redis also
+ * synchronizes with whichever node has taken the address of its primary. */
 int model_find_former_primary(const struct model *model, const struct model_node *replica)
 {
     const struct model_figures *own = &replica->figures;
-    for (int i = 0; i < (int)model->node_count && own->replid[0] && !own->link_up; i++) {
+    int index = model_find_id(model, &replica->primary);
+    const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    bool is_misdirected = primary != NULL && primary->slot_count > 0 &&
+                          (primary->address.port == 0 || primary->contact == MODEL_OTHER_NODE);
+    if (own->replid[0] == '\0' || (own->link_up && !is_misdirected))
+        return MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
         if (other->slot_count > 0 && !node_id_equal(&other->id, &replica->primary) &&
             strcmp(model_last_replid(other), own->replid) == 0)

@@ -206,7 +206,7 @@ int model_find_other_holder(const struct model *model, int primary, int successo
  * on the data and on directives. */
 bool model_cannot_load(const struct model *model, const struct model_node *replica);
 /* The primary of another shard whose data the replica has, because it has not synchronized with its
- * new primary yet; MODEL_NOBODY: there is none. */
+ * new primary yet, or is connected to the wrong node; MODEL_NOBODY: there is none. */
 int model_find_former_primary(const struct model *model, const struct model_node *replica);
 /* Whether there is such a primary, or nearly all the replica's keys are in other shards' slots. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica);

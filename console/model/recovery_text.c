@@ -137,7 +137,10 @@ struct finding_text recovery_describe_copy(
     struct format own, all, age;
     if (model_find_former_primary(model, replica) != MODEL_NOBODY)
         text_print(text.text, sizeof text.text,
-            "%s still has the keys of another shard, because it has not synchronized yet",
+            replica->figures.link_up
+                ? "%s has the keys of another shard, because it has synchronized with the node "
+                  "that now has its primary's address"
+                : "%s still has the keys of another shard, because it has not synchronized yet",
             name.text);
     else if (model_has_other_data(model, replica))
         text_print(text.text, sizeof text.text,

@@ -264,6 +264,10 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     cr_expect_str_eq(loss.text, "7004 still has the keys of another shard, because it has not "
                                 "synchronized yet; the keys of 7001 are lost");
+
+    model->nodes[recovery.replica]->figures.link_up = true;
+    model->nodes[primary]->contact = MODEL_OTHER_NODE;
+    cr_expect_eq(recovery_find(model, primary, recovery.replica).copy, RECOVERY_NO_COPY);
 }
 
 Test(console_recovery, keys_outside_the_slots_of_a_shard_may_still_be_its_own)
