@@ -547,6 +547,19 @@ static bool recovery_refuses_force(const struct model_node *replica)
            !replica->figures.link_up && replica->figures.link_down_for < 0;
 }
 
+/* A replica that has loaded an append-only file no longer has its primary's replication ID. */
+static bool recovery_may_have_newer_file(const struct recovery *recovery,
+    const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *own = &replica->figures;
+    bool has_restarted = recovery->copy == RECOVERY_OLD_COPY && replica->figures_at != 0 &&
+                         !own->link_up && own->link_down_for < 0;
+    return (recovery->is_disconnected_early || has_restarted) &&
+           (recovery_last_known(primary).replid[0] == '\0' ||
+               recovery_has_followed(primary, replica) ||
+               (has_restarted && own->aof > MODEL_AOF_OFF));
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -574,9 +587,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.diverged = recovery_find_diverged(model, primary, replica, replicas, count);
         recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
                                          recovery_is_disconnected_early(model, node, successor);
-        recovery.file_may_be_newer =
-            recovery.is_disconnected_early &&
-            (recovery_last_known(node).replid[0] == '\0' || recovery_has_followed(node, successor));
+        recovery.file_may_be_newer = recovery_may_have_newer_file(&recovery, node, successor);
         bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
                               (node->strays_unknown && node->contact == MODEL_ANSWERED));

@@ -60,7 +60,7 @@ struct recovery {
     unsigned other_count;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
-    /* The primary may since have saved all that such a replica has, and more: it isn't
+    /* The primary may since have saved all that such a replica, or a restarted one, has: it isn't
      * known to have restarted. */
     bool file_may_be_newer;
     enum recovery_disk disk;

@@ -545,13 +545,33 @@ static struct finding_text recovery_reason(
     return text;
 }
 
+/* The condition under which the primary's RDB file has all that the replica has. */
+static struct finding_text recovery_describe_newer_file(
+    const struct model *model, const struct recovery *recovery)
+{
+    const struct model_figures *own = &model->nodes[recovery->replica]->figures;
+    struct finding_text text;
+    struct format time;
+    if (recovery->is_disconnected_early)
+        text_print(text.text, sizeof text.text,
+            "wrote its RDB file after %s (this host's time), and its last start was more than "
+            "repl-timeout (60 s by default) before that time",
+            format_day_clock(
+                &time, model->merged_wall - own->link_down_for * 1000, model->merged_wall));
+    else
+        text_print(text.text, sizeof text.text,
+            "wrote its RDB file after %s had stopped or lost its connection, and wasn't restarted "
+            "in between (see their logs)",
+            finding_node_name(model, recovery->replica).text);
+    return text;
+}
+
 /* The replica has data, and the primary may come back with less. */
 static void recovery_advise_takeover(const struct model *model, int primary,
     const struct recovery *recovery, const char *command, char *text, size_t size)
 {
     struct finding_text name = finding_node_name(model, primary),
                         replica = finding_node_name(model, recovery->replica);
-    struct format age;
     size_t len = 0;
     /* With a full copy, the takeover is safe whether or not the file is complete. */
     if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
@@ -564,14 +584,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s wrote its RDB file after %s (this host's time), and its last start was more "
-            "than repl-timeout (60 s by default) before that time, start it again: that file is "
-            "newer than the data of %s. Otherwise, ",
-            name.text,
-            format_day_clock(&age,
-                model->merged_wall - model->nodes[recovery->replica]->figures.link_down_for * 1000,
-                model->merged_wall),
-            replica.text);
+            "if %s %s, start it again: that file is newer than the data of %s. Otherwise, ",
+            name.text, recovery_describe_newer_file(model, recovery).text, replica.text);
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY)
         len += text_print(text + len, size - len,

@@ -162,6 +162,8 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
         &(struct outage_copy){ .keys = ALL, .down_for = -1 }, 1, true);
     advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect_not_null(strstr(advice, "has not been connected since its start"), "%s", advice);
+    cr_expect_eq(strstr(advice, "if 7001 wrote its RDB file after 7005 had stopped"),
+        outage_way_of(advice), "%s", advice);
 }
 
 /* `check` is run ten minutes after the primary has failed. */
