@@ -337,6 +337,21 @@ static int64_t lost_keys_count_missing(
     return MAX(recovery_count_unexpired(seen, ms) - left, MIN(permanent, seen->keys - left));
 }
 
+/* How many bytes of its predecessor's stream a successor has missed; 0: unknown, or only PINGs. One
+ * that was promoted straight from its append-only file reports the old ID only for that file. */
+static int64_t lost_keys_count_missed(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    int64_t shared = lost_keys_shared_offset(seen, node);
+    if (seen->replid[0] != '\0' && strcmp(own->loaded_replid, seen->replid) == 0 &&
+        own->second_offset == own->loaded_offset + 1)
+        shared = own->loaded_offset;
+    return shared < 0 || shared > seen->offset || recovery_may_be_pings(seen->offset - shared)
+               ? 0
+               : seen->offset - shared;
+}
+
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
  * to explain that, or was seen without them. */
 static bool lost_keys_was_behind(
@@ -347,8 +362,7 @@ static bool lost_keys_was_behind(
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
                (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
-               (lost_keys_shared_offset(seen, node) >= 0 &&
-                   recovery_count_rolled_back(seen, node) >= MODEL_KEY_BYTES * missing));
+               lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }
 
 /* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of

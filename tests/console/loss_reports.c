@@ -632,3 +632,32 @@ Test(loss_reports, idempotent_ids_that_a_replica_cannot_read_are_a_warning, CASE
     node_expect(cluster->nodes[0], "1*", "XADD s IDMP producer 1 * f v");
     expect_found(cluster_first_port(cluster), "versions-differ", "warning", "next full sync");
 }
+
+static void promote_restarted_replica(const char *config)
+{
+    cluster = cluster_start(1, 1, "%s", config);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_stop(replica);
+    cluster_fill(cluster, "new", MORE_KEYS);
+    node_expect(primary, "OK", "SAVE");
+    slotctl("-p %d status", node_port(primary));
+    node_kill(primary);
+    node_restart(replica);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(node_port(replica), "keys-lost", "warning", "1,500");
+}
+
+Test(loss_reports, a_save_of_the_old_primary_does_not_hide_what_its_successor_lacks, CASE_TEST)
+{
+    promote_restarted_replica("save 3600 1\n");
+}
+
+Test(loss_reports, an_outdated_aof_shows_what_a_successor_lacks, CASE_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("only slotd reports where its append-only file ended");
+    promote_restarted_replica("appendonly yes\n");
+}
