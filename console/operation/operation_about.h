@@ -64,8 +64,8 @@ int operation_about_find_drained(const json_t *about, const struct model *model,
  * plan was made. MODEL_NOBODY: there is none. */
 int operation_about_find_moved(
     const json_t *about, const json_t *commands, const struct model *model);
-/* After all moves: a primary that was to give away all its slots, but has received others since
- * the plan was made. MODEL_NOBODY: there is none. */
+/* After all moves: a primary that was to give away all its slots, but has some now.
+ * MODEL_NOBODY: there is none. */
 int operation_about_find_refilled(const json_t *about, const struct model *model);
 /* Adds the slots that the operation moves to the shard of this primary; MODEL_NOBODY: to nodes that
  * are no longer in the cluster. */

@@ -209,7 +209,10 @@ static bool operation_about_has_left_shard(const struct model *model, const json
     if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
         operation_about_owns(model, primary, kept))
         return false;
+    const char *other = operation_about_planned_primary(about, model->nodes[primary]->id.text);
     return operation_about_has_other_leader(model, about, planned, primary) ||
+           operation_about_owns(
+               model, primary, json_object_get(json_object_get(about, "keeps"), other)) ||
            (kept != NULL && operation_about_leads_other_shard(model, about, planned, primary));
 }
 
@@ -395,6 +398,9 @@ static bool operation_about_is_step_reached(
     int peer = operation_about_find(model, json_string_value(json_object_get(step, "peer")));
     if (name == NULL)
         return false;
+    if (strcmp(name, "move") == 0 && node != MODEL_NOBODY && peer != MODEL_NOBODY && node != peer &&
+        plan_primary_of(model, node) == peer)
+        return false; /* the target has joined the shard of the source */
     if (strcmp(name, "move") == 0 || strcmp(name, "add-slots") == 0 || strcmp(name, "claim") == 0)
         return operation_about_has_slots(about, step, id, model);
     if (strcmp(name, "failover") == 0)

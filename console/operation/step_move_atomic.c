@@ -228,7 +228,7 @@ static void step_atomic_on_source_slots(
         step_atomic_conclude(operation, false);
 }
 
-static void step_atomic_on_owned(
+static void step_atomic_on_arrived(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct step_move *move = operation->move;
@@ -246,6 +246,42 @@ static void step_atomic_set_reason(
 {
     atomic->failure = failure;
     text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
+}
+
+static void step_atomic_on_target_view(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    bool is_read =
+        error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong);
+    bool is_replica = is_read && node_id_is_set(&model_view_own(&view)->primary);
+    bool follows_source = is_replica && node_id_equal(&model_view_own(&view)->primary,
+                                            &operation->plan.nodes[operation->move->source].id);
+    if (is_read)
+        model_view_free(&view);
+    if (is_read && !is_replica) {
+        step_atomic_ask_keys(operation, node, step_atomic_on_arrived);
+        return;
+    }
+    step_atomic_set_reason(&operation->move->atomic, ATOMIC_AT_TARGET,
+        is_replica ? BYTES("the target has become a replica")
+                   : BYTES("the target didn't answer CLUSTER NODES"));
+    if (!follows_source)
+        step_move_replicas_note_possible(operation);
+    step_atomic_conclude(operation, true);
+}
+
+/* A replica lists the slots of its primary, which may be the source. So without a successful job,
+ * the list counts only if the target is still a primary. */
+static void step_atomic_on_owned(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (error == NULL && reply->elements > 0 && !operation->move->atomic.succeeded)
+        step_ask_words(operation, node, step_atomic_on_target_view, NULL, "CLUSTER", "NODES", NULL);
+    else
+        step_atomic_on_arrived(operation, node, reply, error, context);
 }
 
 void step_atomic_end_batch(

@@ -177,6 +177,29 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+/* The target then lists the slots of the source in CLUSTER SLOT-STATS. */
+Test(console_at_once, a_move_fails_if_its_target_becomes_a_replica_of_its_source, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(source), status;
+    cr_assert_eq(
+        slotctl("-p %d --yes add %s", port, node_address(target)), 0, "%s", slotctl_output);
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --move-method atomic reshard --to %d --range 0-9 --yes", port,
+                    node_port(target)));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    node_expect(target, "OK", "CLUSTER REPLICATE %s", node_id(source));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect(status != 0 && strstr(file_read(output, NULL), "has become a replica"), "%s",
+        file_read(output, NULL));
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("in another shard"),
+        "%s", slotctl_output);
+}
+
 /* The other move begins after the first check, while this one waits for the target's replica. */
 Test(console_at_once, a_move_closes_its_first_slot_if_another_has_begun_meanwhile, LONG_TEST)
 {
