@@ -555,6 +555,11 @@ bool aof_load(struct aof *aof, const struct aof_loader *loader, struct aof_load_
     *result = (struct aof_load_result){ 0 };
     pthread_mutex_lock(&aof->files_mutex);
     bool good = aof_load_directory(aof, loader, result, error);
+    if (!good) { /* so the next rewrite keeps the files, see aof_files_keep_unread */
+        aof->files.manifest_read = false;
+        aof_manifest_free(&aof->manifest);
+        aof->manifest = (struct aof_manifest){ 0 };
+    }
     pthread_mutex_unlock(&aof->files_mutex);
     return good;
 }

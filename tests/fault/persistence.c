@@ -432,6 +432,18 @@ Test(persistence, aof_that_was_not_loaded_is_kept_when_a_new_one_begins)
     }
 }
 
+Test(persistence, aof_that_could_not_be_reloaded_is_kept, VARIANT_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server deletes it");
+    struct node *node = node_start("appendonly yes\nenable-debug-command yes\n");
+    write_keys(node, 0, 10);
+    file_write_text(node_path(node, "appendonlydir/appendonly.aof.1.base.rdb"), "damaged");
+    node_expect(node, "-*", "DEBUG LOADAOF");
+    node_text(node, "BGREWRITEAOF");
+    cr_expect(node_log_has(node, "appenddirname appendonlydir.replaced-"), "%s", node_log(node));
+}
+
 Test(persistence, base_from_an_old_server_is_protected_like_any_other, VARIANT_TEST)
 {
     if (!server_is_slotd())
