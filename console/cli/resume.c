@@ -72,6 +72,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_t *state = json_deep_copy(entry->state);
     json_object_del(state, "outcome");
     json_object_del(state, "note");
+    json_object_del(state, "is_blocked");
     json_object_del(state, "took_effect");
     json_object_del(state, "moves_keys");
     json_object_del(state, "unconfirmed");
@@ -99,7 +100,7 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
         resume_print_entry(cli, &entries->items[i]);
         if (!operation_about_can_undo(entries->items[i].about, cli->model, &why))
             cli_print(cli, "     it can't be undone: %s\n", why.text);
-        else
+        else if (json_object_get(entries->items[i].state, "is_blocked") == NULL)
             any_back = cli->model != NULL; /* --all doesn't poll the cluster */
         json_array_append_new(list, resume_entry_to_json(&entries->items[i]));
     }

@@ -621,6 +621,11 @@ void operation_file_opens_slots(struct operation_file *file)
     operation_file_set_flag(file, "opens_slots");
 }
 
+void operation_file_note_blocked(struct operation_file *file)
+{
+    operation_file_set_flag(file, "is_blocked");
+}
+
 /* All IDs have the same length, so the file stays valid even if the write is cut short. */
 void operation_file_change_id(
     struct operation_file *file, const struct node_id *old, const struct node_id *id)

@@ -64,6 +64,8 @@ void operation_file_moves_keys(struct operation_file *file);
 /* Immediately saves that the operation moves keys with MIGRATE, so that an interruption can leave
  * the keys of a slot on two nodes. NULL is fine. */
 void operation_file_opens_slots(struct operation_file *file);
+/* Immediately saves that this run has stopped at a key that its target can't read. NULL is fine. */
+void operation_file_note_blocked(struct operation_file *file);
 /* Immediately saves the {"replid", "offset"} that a replica of the target needs to have all keys
  * that were moved there, and takes ownership of it. NULL: a replica has them. `file` may be
  * NULL. */

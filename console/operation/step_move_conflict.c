@@ -20,6 +20,7 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/operation/operation_file.h"
 #include "console/operation/step_move.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -465,7 +466,10 @@ static void step_conflict_end_refused(struct moving_slot *slot)
     if (slot->conflicts > 1)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - 1);
     struct bytes reason = reply_bad_format_reason(bytes_of(slot->failure));
-    if (slot->conflicts > 0 && reason.data != NULL)
+    bool is_unreadable = slot->conflicts > 0 && reason.data != NULL;
+    if (is_unreadable || strstr(slot->failure, "DUMP payload version") != NULL)
+        operation_file_note_blocked(step_file(operation->whole));
+    if (is_unreadable)
         text_print(text, sizeof text,
             "%s can't read the value of %.*s%s%s (%.110s). The move can't be finished or undone "
             "until you %s, or save such keys elsewhere and delete them",

@@ -266,8 +266,11 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
         choice_dialog_add_row(dialog, (int)entry->number, -1, "finish %u: %.300s", entry->number,
             summary != NULL ? summary : "");
         if (operation_about_can_undo(entry->about, tui->live, NULL))
-            choice_dialog_add_row(
-                dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1, "undo %u", entry->number);
+            choice_dialog_add_row(dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1,
+                "undo %u%s", entry->number,
+                json_object_get(entry->state, "is_blocked") != NULL
+                    ? " (only after its error has been resolved)"
+                    : "");
     }
     choice_dialog_open(tui, dialog, view_tasks_resume, NULL);
 }

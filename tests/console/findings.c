@@ -637,6 +637,8 @@ Test(console_findings, a_plan_warns_of_a_target_without_json)
         0);
     cr_expect(slotctl_printed("the value of \"doc\" (Bad data format)"), "%s", slotctl_output);
     cr_expect(slotctl_printed("importing, 2 keys moved"), "%s", slotctl_output);
+    cr_expect(slotctl("-p %d resume", node_port(source)) == 0 && !slotctl_printed("--back"), "%s",
+        slotctl_output);
 }
 
 /* redis-server skips the JSON commands, so its offset is that of its primary. */
