@@ -338,10 +338,11 @@ struct finding_text recovery_describe_alternative(
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
     } else if (recovery->file_may_be_newer) {
-        format = "don't start %s before the takeover, unless it has saved its data since the "
-                 "replica was disconnected, and wasn't restarted in between: then back up the "
-                 "replica's keys, and start it instead (with appendonly yes if it was writing a "
-                 "complete append-only file)";
+        format =
+            "don't start %s before the takeover, unless its last successful save began after the "
+            "replica was disconnected, and wasn't restarted in between: then back up the "
+            "replica's keys, and start it instead (with appendonly yes if it was writing a "
+            "complete append-only file)";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "don't start %s before the takeover, unless it was writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";
@@ -554,13 +555,15 @@ static struct finding_text recovery_describe_newer_file(
     struct format time;
     if (recovery->is_disconnected_early)
         text_print(text.text, sizeof text.text,
-            "wrote its RDB file after %s (this host's time), and its last start was more than "
+            "began its last successful save after %s (this host's time), and its last start was "
+            "more than "
             "repl-timeout (60 s by default) before that time",
             format_day_clock(
                 &time, model->merged_wall - own->link_down_for * 1000, model->merged_wall));
     else
         text_print(text.text, sizeof text.text,
-            "wrote its RDB file after %s had stopped or lost its connection, and wasn't restarted "
+            "began its last successful save after %s had stopped or lost its connection, and "
+            "wasn't restarted "
             "in between (see their logs)",
             finding_node_name(model, recovery->replica).text);
     return text;
@@ -584,7 +587,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s %s, start it again: that file is newer than the data of %s. Otherwise, ",
+            "if %s %s, start it again: its RDB file is newer than the data of %s. Otherwise, ",
             name.text, recovery_describe_newer_file(model, recovery).text, replica.text);
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY)

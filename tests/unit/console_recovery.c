@@ -149,20 +149,22 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     struct format since;
     format_day_clock(&since, model->merged_wall - 900000, model->merged_wall);
-    cr_expect_eq(strstr(advice, scratch_printf("if 7001 wrote its RDB file after %s", since.text)),
+    cr_expect_eq(strstr(advice,
+                     scratch_printf("if 7001 began its last successful save after %s", since.text)),
         outage_way_of(advice), "%s", advice);
     cr_expect_not_null(strstr(advice, "keys, but has been disconnected for 15 min"), "%s", advice);
     int primary = fake_cluster_find(model, 7001);
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     struct finding_text other = recovery_describe_alternative(model, primary, &recovery);
-    cr_expect_not_null(strstr(other.text, "unless it has saved its data since"), "%s", other.text);
+    cr_expect_not_null(
+        strstr(other.text, "unless its last successful save began after"), "%s", other.text);
     strcpy(model->nodes[primary]->figures.replid, "restarted");
     cr_expect_not(recovery_find(model, primary, MODEL_NOBODY).file_may_be_newer);
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
         &(struct outage_copy){ .keys = ALL, .down_for = -1 }, 1, true);
     advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect_not_null(strstr(advice, "has not been connected since its start"), "%s", advice);
-    cr_expect_eq(strstr(advice, "if 7001 wrote its RDB file after 7005 had stopped"),
+    cr_expect_eq(strstr(advice, "if 7001 began its last successful save after 7005 had stopped"),
         outage_way_of(advice), "%s", advice);
 }
 
