@@ -16,6 +16,7 @@
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/poll.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
@@ -183,9 +184,9 @@ static bool rolling_needs_sync(const struct rolling *rolling)
 {
     const struct model *model = rolling->cli->model;
     const struct node_id *id = &rolling->nodes->items[rolling->done].id;
-    return cli_nodes_include(rolling->named, id) || rolling_sync_is_needed(model, id) ||
-           (rolling_to_is_slotd(rolling->arguments->values[ROLLING_TO]) &&
-               rolling_sync_lacks_writes(model, id));
+    bool to_slotd = rolling_to_is_slotd(rolling->arguments->values[ROLLING_TO]);
+    return cli_nodes_include(rolling->named, id) || rolling_sync_is_needed(model, id, to_slotd) ||
+           (to_slotd && rolling_sync_lacks_writes(model, id));
 }
 
 /* The command may have had another purpose, or may have returned too early. */
@@ -238,9 +239,12 @@ static int rolling_do_node(struct rolling *rolling)
         rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
     if (before.version[0] != '\0')
-        rolling->syncs |= rolling_sync_has_become_needed(cli->model, &node->id, &before);
+        rolling->syncs |= rolling_sync_has_become_needed(
+            cli->model, &node->id, &before, rolling_to_is_slotd(program));
     if (code == CLI_DONE && rolling->syncs)
         code = rolling_sync_finish(cli, node, &before);
+    if (code == CLI_DONE && rolling->syncs && before.is_required)
+        interrupted_forget_unsynced(cli->model, &node->id);
     rolling_sync_expect(cli->model, &node->id, false);
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
@@ -307,6 +311,19 @@ static int rolling_do_next(void *context)
     return code == CLI_DONE ? rolling_do_node(rolling) : code;
 }
 
+/* The current node's run ID, or null if an earlier restart may have hidden skipped writes. Until it
+ * is restarted, the node reports such writes itself. */
+static json_t *rolling_complete_run_id(const struct rolling *rolling)
+{
+    const struct model *model = rolling->cli->model;
+    int index = model_find_id(model, &rolling->nodes->items[rolling->done].id);
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return node == NULL || node->unsynced_by != 0 ||
+                   (node->replica && cli_nodes_include(rolling->named, &node->id))
+               ? json_null()
+               : json_string(node->run_id);
+}
+
 /* The work that remains when it is this node's turn. */
 static json_t *rolling_about(const struct rolling *rolling)
 {
@@ -334,11 +351,7 @@ static json_t *rolling_about(const struct rolling *rolling)
     json_object_set_new(about, "for_each_node", json_string(line.data + command_at));
     if (rolling->syncs)
         json_object_set_new(about, "full_sync", json_string(nodes->items[done].id.text));
-    /* Until it is restarted, the node itself reports whether it has skipped writes. */
-    int index = model_find_id(rolling->cli->model, &nodes->items[done].id);
-    if (index != MODEL_NOBODY && !cli_nodes_include(rolling->named, &nodes->items[done].id))
-        json_object_set_new(
-            about, "complete_run_id", json_string(rolling->cli->model->nodes[index]->run_id));
+    json_object_set_new(about, "complete_run_id", rolling_complete_run_id(rolling));
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
 }
@@ -453,9 +466,9 @@ static int rolling_choose_synced(
         else if (!node->replica && node->slot_count == 0)
             code = cli_fail(cli, CLI_PROBLEM,
                 "%s is no longer a replica, perhaps because its full sync was interrupted. Add it "
-                "to its shard again with slotctl add %s:%u --to PRIMARY, and then continue without "
-                "--full-sync %s",
-                item->name, item->address.ip, item->address.port, item->name);
+                "to its shard again with slotctl add %s:%u --to PRIMARY, and then repeat this "
+                "command",
+                item->name, item->address.ip, item->address.port);
     }
     return code;
 }

@@ -13,15 +13,17 @@ static const struct model_node *rolling_sync_primary(const struct model *model, 
     return primary != MODEL_NOBODY && model->nodes[node]->replica ? model->nodes[primary] : NULL;
 }
 
-/* slotd has the commands of both Redis and Valkey. */
-static bool rolling_sync_may_skip(const char *version, const struct model_node *primary)
+/* slotd has the commands of both Redis and Valkey. A node that is switched to slotd needs no help:
+ * it never continues the stream of slotd from another server's files. */
+static bool rolling_sync_may_skip(
+    const char *version, const struct model_node *primary, bool to_slotd)
 {
     return model_node_is_slotd(primary) && strncmp(version, "slotd ", 6) != 0
-               ? version[0] != '\0'
+               ? version[0] != '\0' && !to_slotd
                : !model_version_reads(version, primary->figures.version);
 }
 
-bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
+bool rolling_sync_is_needed(const struct model *model, const struct node_id *id, bool to_slotd)
 {
     int index = model_find_id(model, id);
     if (index == MODEL_NOBODY)
@@ -30,7 +32,7 @@ bool rolling_sync_is_needed(const struct model *model, const struct node_id *id)
     int other =
         node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
     return other != MODEL_NOBODY && (node->replica || node->slot_count > 0) &&
-           (rolling_sync_may_skip(node->figures.version, model->nodes[other]) ||
+           (rolling_sync_may_skip(node->figures.version, model->nodes[other], to_slotd) ||
                model_node_may_misplace_keys(node));
 }
 
@@ -63,16 +65,17 @@ struct rolling_sync rolling_sync_begin(
     memcpy(before.version, node->figures.version, sizeof before.version);
     if (primary != NULL) {
         memcpy(before.primary_run_id, primary->run_id, sizeof before.primary_run_id);
+        before.could_read = model_node_reads_now(node, primary);
         before.partial_syncs = primary->figures.partial_syncs;
     }
     return before;
 }
 
-bool rolling_sync_has_become_needed(
-    const struct model *model, const struct node_id *id, const struct rolling_sync *before)
+bool rolling_sync_has_become_needed(const struct model *model, const struct node_id *id,
+    const struct rolling_sync *before, bool to_slotd)
 {
     const struct model_node *primary = rolling_sync_primary(model, model_find_id(model, id));
-    return primary != NULL && rolling_sync_may_skip(before->version, primary);
+    return primary != NULL && rolling_sync_may_skip(before->version, primary, to_slotd);
 }
 
 /* The primary's count of full syncs would prove nothing: it includes those of other replicas, and
@@ -100,6 +103,27 @@ static int rolling_sync_check_types(struct cli *cli, const struct cli_node *node
     return code;
 }
 
+/* The node can't load a full sync. If it could before its restart, its primary has since received a
+ * write that it doesn't support. */
+static int rolling_sync_give_up(
+    struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
+{
+    if (before->is_required || before->could_read)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s needs a full sync, but can't read all data of its primary. Upgrade or replace it, "
+            "or set rdb-format "
+            "as slotctl check advises. If its log shows no rejected command, you can instead run "
+            "slotctl resume "
+            "NUMBER --forget, and continue without --full-sync",
+            node->name);
+    cli_announce(cli,
+        "warning: %s may be unable to read all data of its primary, so no full sync was forced. If "
+        "its log "
+        "shows that it rejected a replicated command just before its restart, it lacks that write",
+        node->name);
+    return CLI_DONE;
+}
+
 int rolling_sync_finish(
     struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
 {
@@ -123,13 +147,7 @@ int rolling_sync_finish(
         return CLI_DONE;
     if (!model_node_is_slotd(model->nodes[index]) &&
         !model_node_reads_now(model->nodes[index], primary))
-        return !before->is_required
-                   ? CLI_DONE
-                   : cli_fail(cli, CLI_PROBLEM,
-                         "%s needs a full sync, but still can't read all data of its primary. "
-                         "After this restart, slotctl check may no longer report that it has "
-                         "skipped writes. Upgrade it, or use slotctl replace",
-                         node->name);
+        return rolling_sync_give_up(cli, node, before);
     cli_print(cli, "%s may have %s, so it needs a full sync\n", node->name,
         model_node_may_misplace_keys(model->nodes[index])
             ? "applied writes to the wrong database since its restart"

@@ -8,8 +8,8 @@
 #include "console/cli/cli_nodes.h"
 
 /* Whether the node is older than its primary, or than the replica that would take over from it, or
- * may misplace keys. Redis and Valkey count as older than slotd. */
-bool rolling_sync_is_needed(const struct model *model, const struct node_id *id);
+ * may misplace keys. Redis and Valkey count as older than slotd, unless slotd replaces them. */
+bool rolling_sync_is_needed(const struct model *model, const struct node_id *id, bool to_slotd);
 /* Whether the node is a replica that is likely to lack writes already. */
 bool rolling_sync_lacks_writes(const struct model *model, const struct node_id *id);
 
@@ -20,6 +20,7 @@ void rolling_sync_expect(struct model *model, const struct node_id *id, bool is_
 struct rolling_sync {
     char version[sizeof((struct model_figures *)0)->version];
     bool is_required; /* by --full-sync, or because the node is likely to lack writes */
+    bool could_read;  /* all data that the primary had then */
     char run_id[41], primary_run_id[41];
     int64_t partial_syncs; /* of the primary */
 };
@@ -28,8 +29,8 @@ struct rolling_sync {
 struct rolling_sync rolling_sync_begin(
     struct model *model, const struct node_id *id, bool is_required);
 /* Whether a newer server has become the node's primary while its command was running. */
-bool rolling_sync_has_become_needed(
-    const struct model *model, const struct node_id *id, const struct rolling_sync *before);
+bool rolling_sync_has_become_needed(const struct model *model, const struct node_id *id,
+    const struct rolling_sync *before, bool to_slotd);
 /* Forces a full sync after the command, unless the node has certainly had one, and waits for it. A
  * node that is still too old for that is left alone, which is an error if the sync is required.
  * Returns an exit code. */

@@ -356,6 +356,20 @@ static bool findings_would_evict_again(
            own->memory_max > 0 && own->memory_max < finding_counted_memory(primary);
 }
 
+static void findings_add_unsynced_primary(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    finding_advise(finding_add(findings, row, model, index,
+                       "%s has become a primary before the full sync that an interrupted rolling "
+                       "restart had planned, so it may lack writes",
+                       finding_node_name(model, index).text),
+        "if its log shows a rejected replicated command before that restart, only the other nodes "
+        "of its shard have that write: "
+        "run SAVE on those that are running, and copy the files of all before you start any. Then "
+        "run slotctl resume %u --forget",
+        model->nodes[index]->unsynced_by);
+}
+
 static void findings_find_incomplete(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -364,6 +378,8 @@ static void findings_find_incomplete(
         const struct model_node *node = model->nodes[i];
         int64_t count = model_missing_keys(model, node);
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (node->slot_count > 0 && node->unsynced_by != 0)
+            findings_add_unsynced_primary(row, model, findings, i);
         bool has_skipped = primary != MODEL_NOBODY && finding_has_figures(node) &&
                            node->figures.link_up && model_node_may_lack_writes(node);
         if ((count == 0 && !has_skipped) || model_misplaced_keys(model, node) > 0 ||

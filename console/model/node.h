@@ -268,7 +268,7 @@ struct model_node {
     int64_t slowest_poll_ms; /* since the last sample of PINGs */
     struct model_pings pings;
     bool no_failover;
-    /* The unfinished `rolling` that has restarted this replica, and ended before its full sync;
+    /* The unfinished `rolling` that has restarted this node, and ended before its full sync;
      * 0: none. Set by last_seen_update(). */
     unsigned unsynced_by;
     bool awaits_full_sync; /* rolling will resynchronize it, so its misplaced keys are ignored */

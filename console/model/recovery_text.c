@@ -381,7 +381,7 @@ static bool recovery_is_covered(const struct model *model, int index, int primar
     const struct model_node *node = model->nodes[index], *other = model->nodes[primary];
     return primary == index ||
            (node->replica && !node->last_seen.had_surplus && !model_node_is_lost(other) &&
-               !model_node_has_skipped_writes(other) && recovery_has_followed(node, other));
+               !model_node_may_lack_writes(other) && recovery_has_followed(node, other));
 }
 
 /* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests
@@ -402,6 +402,8 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return "lacks some of the writes that it had";
     if (model_node_has_skipped_writes(other))
         return "has rejected replicated commands";
+    if (other->unsynced_by != 0)
+        return "may have skipped writes before a rolling restart";
     if (other->has_lost_keys || other->has_pending_loss)
         return "may lack some of the keys that it had";
     if (other->figures.uptime >= 0 &&

@@ -216,8 +216,8 @@ static bool interrupted_left_unsynced(
 {
     const char *id = json_string_value(json_object_get(entry->about, "full_sync")),
                *run_id = json_string_value(json_object_get(entry->about, "complete_run_id"));
-    return !entry->running && node->replica && id != NULL && strcmp(id, node->id.text) == 0 &&
-           (run_id == NULL || strcmp(run_id, node->run_id) != 0);
+    return !entry->running && finding_has_figures(node) && id != NULL &&
+           strcmp(id, node->id.text) == 0 && (run_id == NULL || strcmp(run_id, node->run_id) != 0);
 }
 
 void interrupted_mark_unsynced(struct model *model)
@@ -230,6 +230,17 @@ void interrupted_mark_unsynced(struct model *model)
             if (interrupted_left_unsynced(&entries.items[i], model->nodes[n]))
                 model->nodes[n]->unsynced_by = entries.items[i].number;
     }
+    operation_file_free_all(&entries);
+}
+
+void interrupted_forget_unsynced(const struct model *model, const struct node_id *id)
+{
+    struct operation_entries entries;
+    int node = model_find_id(model, id);
+    operation_file_read_all(&entries);
+    for (size_t i = 0; node != MODEL_NOBODY && i < entries.count; i++)
+        if (interrupted_left_unsynced(&entries.items[i], model->nodes[node]))
+            interrupted_forget(&entries.items[i]);
     operation_file_free_all(&entries);
 }
 

@@ -22,6 +22,8 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 int interrupted_find_restarted(const struct model *model);
 /* Sets unsynced_by of all nodes. */
 void interrupted_mark_unsynced(struct model *model);
+/* Forgets the operations that have left this node without the full sync that it has now had. */
+void interrupted_forget_unsynced(const struct model *model, const struct node_id *id);
 /* The slots that unfinished operations were moving to the shard of this primary. */
 struct slot_set interrupted_find_arriving(const struct model *model, int primary);
 /* The number of an unfinished operation that may have left keys on this primary, although no node

@@ -88,7 +88,8 @@ static bool plan_repair_add_full_sync(
         setting_number(&model->nodes[replica]->settings, SETTING_VALIDITY_FACTOR, 1) == 0)
         return error_set(error,
             "%s must be emptied for a full sync, and could then be elected without keys, because "
-            "its cluster-replica-validity-factor is 0. Raise it with CONFIG SET first",
+            "its cluster-replica-validity-factor is 0. Raise it first, both with CONFIG SET and in "
+            "its configuration file",
             finding_node_name(model, replica).text);
     if (!guard_permits(model, &(struct guard_request){ GUARD_MEET }, error))
         return false;

@@ -161,6 +161,39 @@ Test(console_rolling_to, an_upgraded_replica_of_slotd_gets_what_it_has_just_skip
     expect_increments(cluster->nodes[0], "1");
 }
 
+Test(console_rolling_to, a_restart_does_not_hide_a_write_that_the_replica_cannot_read, LONG_TEST)
+{
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    switch_primary_to(slotd);
+    before_stop = set_expiring_field;
+    cr_expect(roll(scratch_printf("--at %d", port), old_server, NULL) == 1 &&
+                  slotctl_printed("can't read all data"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    node_kill(cluster->nodes[1]);
+    node_expect(cluster->nodes[0], "OK", "CLUSTER FAILOVER TAKEOVER");
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("has become a primary before"), "%s", slotctl_output);
+}
+
+Test(console_rolling_to, only_a_full_sync_ends_the_need_for_one, LONG_TEST)
+{
+    start_old_cluster("redis-server", 1, "appendonly no\nsave 3600 1\n");
+    switch_primary_to(slotd);
+    const char *line = scratch_printf("-p %d --yes rolling --to slotd --at %d false", port, port);
+    cr_expect(slotctl("%s", line) == 1 && !slotctl_printed("--full-sync"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d false", port, port), 1, "%s", slotctl_output);
+    node_stop(cluster->nodes[0]);
+    node_restart(cluster->nodes[0]);
+    cr_expect_eq(slotctl("%s", line), 1, "%s", slotctl_output);
+    cr_assert(slotctl("-p %d --yes failover %d", port, port) == 1 &&
+                  slotctl_printed("ended before its full sync"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d --full-sync %d true", port, port, port), 0,
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+}
+
 static void add_vector_set(struct node *replica)
 {
     node_expect(cluster->nodes[1], "1", "VADD vectors VALUES 2 1 2 element");
