@@ -131,12 +131,21 @@ static int rolling_to_check_rdb_version(struct cli *cli, struct cli_node *node, 
 static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const char *program)
 {
     int index = model_find_id(cli->model, &node->id);
-    bool primary = index != MODEL_NOBODY && cli->model->nodes[index]->slot_count > 0;
-    if (primary && model_best_replica(cli->model, cli->model->nodes[index]) == MODEL_NOBODY)
+    const struct model_node *known = index != MODEL_NOBODY ? cli->model->nodes[index] : NULL;
+    bool primary = known != NULL && known->slot_count > 0;
+    if (primary && model_best_replica(cli->model, known) == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM,
             "primary %s has no replica that could take over. Add one first: slotctl add HOST:PORT "
             "--to %s",
             node->name, node->name);
+    if (known != NULL && strcmp(program, "valkey") == 0 && model_node_is_slotd(known) &&
+        !model_version_reads_slotd("valkey 9.0", known, model_node_has_valkey_format(known)))
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s has hashes with field expiry or streams with idempotent IDs, and writes them in a "
+            "format that Valkey rejects. "
+            "For Valkey 9, set rdb-format to valkey, which drops idempotent IDs, and rewrite the "
+            "data files of all nodes",
+            node->name);
     int code = rolling_to_check_rdb_version(cli, node, program);
     return code == CLI_DONE && strcmp(program, "slotd") == 0
                ? rolling_to_check_modules(cli, node, primary)

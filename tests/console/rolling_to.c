@@ -170,6 +170,9 @@ Test(console_rolling_to, a_restart_does_not_hide_a_write_that_the_replica_cannot
                   slotctl_printed("can't read all data"),
         "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --yes rolling --to valkey false", port) == 1 &&
+                  slotctl_printed("that Valkey rejects"),
+        "%s", slotctl_output);
     node_kill(cluster->nodes[1]);
     node_expect(cluster->nodes[0], "OK", "CLUSTER FAILOVER TAKEOVER");
     slotctl("-p %d check", port);
