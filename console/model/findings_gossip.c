@@ -379,7 +379,11 @@ static void findings_find_equal_epochs(
                 "wins",
                 finding_node_name(model, i).text, finding_node_name(model, j).text,
                 (unsigned long long)a->config_epoch);
-            finding_set_repair(finding, model, REPAIR_EPOCH, j);
+            if (model_node_is_lost(b))
+                finding_advise(
+                    finding, "first recover the shard of %s", finding_node_name(model, j).text);
+            else
+                finding_set_repair(finding, model, REPAIR_EPOCH, j);
         }
     }
 }
