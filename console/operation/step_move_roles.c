@@ -18,6 +18,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/model/view.h"
 #include "console/operation/step_move.h"
 
@@ -187,9 +188,42 @@ static bool step_roles_can_change(const struct operation *operation)
                node_id_is_set(&nodes[move->target].replicas[0]));
 }
 
+/* An outdated view of a primary that has been emptied would look like a failover. */
+static bool step_roles_is_seen_with_slots(const struct model *model, int node)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *line = model_find_line(model, i, node);
+        if (!model->nodes[i]->replica && model->nodes[i]->contact == MODEL_ANSWERED &&
+            line != NULL && line->node->range_count > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Adds the replicas that have joined since the plan was made. */
+static void step_roles_add_replicas(struct operation *operation, int end)
+{
+    const struct model *model = operation->options.model;
+    struct plan_node *planned = &operation->plan.nodes[end];
+    for (size_t n = 0; n < model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
+        if (!node->replica || !node_id_equal(&node->primary, &planned->id))
+            continue;
+        size_t i = 0;
+        while (i < PLAN_REPLICAS_MAX && node_id_is_set(&planned->replicas[i]) &&
+               !node_id_equal(&planned->replicas[i], &node->id))
+            i++;
+        if (i < PLAN_REPLICAS_MAX && !node_id_is_set(&planned->replicas[i]) &&
+            !step_roles_is_seen_with_slots(model, (int)n))
+            planned->replicas[i] = node->id;
+    }
+}
+
 bool step_roles_are_known(struct operation *operation)
 {
     const struct step_move *move = operation->move;
+    step_roles_add_replicas(operation, move->source);
+    step_roles_add_replicas(operation, move->target);
     if (!step_roles_can_change(operation) || client_now() - move->roles.known_at < FRESH_MS)
         return true;
     if (move->roles.unanswered == 0)

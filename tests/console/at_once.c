@@ -200,6 +200,33 @@ Test(console_at_once, a_move_fails_if_its_target_becomes_a_replica_of_its_source
         "%s", slotctl_output);
 }
 
+Test(console_at_once, a_move_knows_of_a_replica_that_has_joined_since_its_plan, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *late = cluster_add_node(cluster, NULL);
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(source), status;
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d reshard --to %d --range 0 --yes", port, node_port(target)));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    cluster_meet_node(cluster, late);
+    wait_until(20000, strcmp(node_text(late, "CLUSTER REPLICATE %s", node_id(target)), "OK") == 0);
+    wait_until(20000, node_in_sync(late, target));
+    int64_t polls = node_calls(late, "cluster|nodes");
+    wait_until(30000, node_calls(late, "cluster|nodes") > polls + 1);
+    kill(pid, SIGSTOP);
+    node_kill(target);
+    node_restart(target);
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    kill(pid, SIGCONT);
+    waitpid(pid, &status, 0);
+    cr_expect(status != 0 && strstr(file_read(output, NULL), "has restarted since"), "%s",
+        file_read(output, NULL));
+}
+
 /* The other move begins after the first check, while this one waits for the target's replica. */
 Test(console_at_once, a_move_closes_its_first_slot_if_another_has_begun_meanwhile, LONG_TEST)
 {
