@@ -501,11 +501,15 @@ struct cli_keys_owners {
     uint64_t epochs[SLOT_COUNT]; /* of these nodes */
     json_t *primaries;           /* owned; see cli_keys_list_primaries */
     json_t *histories;           /* owned; master_replid2 by node ID. A promotion changes it. */
+    /* A new node with a second replication ID counts as promoted, although it may only have been
+     * reset. That is harmless if no clients write. */
+    bool suspects_new_nodes;
 };
 
 static void cli_keys_note_owners(const struct cli_keys *keys, struct cli_keys_owners *owners)
 {
     const struct model *model = keys->cli->model;
+    owners->suspects_new_nodes = keys->is_sole_writer;
     json_decref(owners->primaries);
     owners->primaries = cli_keys_list_primaries(model);
     json_decref(owners->histories);
@@ -556,8 +560,9 @@ static bool cli_keys_was_promoted(
     const struct cli_keys_owners *owners, const struct model_node *node)
 {
     const char *history = json_string_value(json_object_get(owners->histories, node->id.text));
-    return history != NULL && node->figures.second_offset > 0 &&
-           strcmp(history, node->figures.replid2) != 0;
+    return node->figures.second_offset > 0 &&
+           (history == NULL ? owners->suspects_new_nodes
+                            : strcmp(history, node->figures.replid2) != 0);
 }
 
 static bool cli_keys_had_failover(const struct model *model, const struct cli_keys_owners *owners)

@@ -717,3 +717,23 @@ Test(console_follow, a_flush_of_another_database_is_ignored, CASE_TEST)
     node_expect(source, "OK", "FLUSHDB");
     expect_end(1, "a client ran FLUSHDB");
 }
+
+Test(console_follow, notices_a_failover_in_a_shard_that_was_added_meanwhile, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    target = cluster_start(2, 0, "%s", quick_sync);
+    struct node *first = cluster_add_node(target, NULL), *second = cluster_add_node(target, NULL);
+    node_expect(source, "OK", "SET {06S} 1");
+    start_import(source, "");
+    wait_until_following();
+    setenv("XDG_STATE_HOME", scratch_path("other"), 1);
+    const char *const lines[] = { scratch_printf("add %s", node_address(first)),
+        scratch_printf("reshard --to %d --range 0", node_port(first)),
+        scratch_printf("add %s --to %d", node_address(second), node_port(first)),
+        scratch_printf("failover %d", node_port(second)) };
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+        cr_assert_eq(slotctl("-p %d --yes %s", cluster_first_port(target), lines[i]), 0, "%s",
+            slotctl_output);
+    finish_import();
+    cr_expect(has_printed("written again"));
+}
