@@ -168,6 +168,25 @@ static void merge_find_new_ip(struct model *model, int index, int64_t now, int64
     }
 }
 
+/* The cluster lists a node as "noaddr" once another node answers at its address. A console that was
+ * already running must then give the same advice as a new one. */
+static void merge_drop_address(
+    struct model *model, struct model_node *node, void (*release)(struct model_node *node))
+{
+    for (size_t i = 0; node->seed && i < model->node_count; i++) {
+        if (model->nodes[i]->member && model->nodes[i]->contact == MODEL_ANSWERED) {
+            model->nodes[i]->seed = true;
+            node->seed = false;
+        }
+    }
+    if (node->seed)
+        return;
+    if (release != NULL)
+        release(node);
+    node->address = node->announced = (struct address){ 0 };
+    node->new_ip[0] = '\0';
+}
+
 static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t fresh_ms,
     void (*release)(struct model_node *node))
 {
@@ -183,6 +202,8 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
             continue;
         node->member |= known[i] || (model->node_count == 1 && line->node->range_count > 0);
         merge_take_line(node, line->node);
+        if (node->contact == MODEL_OTHER_NODE && line->node->address.port == 0)
+            merge_drop_address(model, node, release);
         merge_find_new_ip(model, (int)i, now, fresh_ms);
         memcpy(node->hostname, node->view.hostname, sizeof node->hostname);
         if (model->rounds > 0 && node->replica && node_id_is_set(&node->primary) &&

@@ -6,6 +6,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -308,3 +309,22 @@ static void the_newer_of_two_files_remains(void)
 
 TEST_BOTH(console_nodes_conf, the_newer_of_two_files_remains, VARIANT_TEST)
 TEST_PEERS(console_nodes_conf, the_newer_of_two_files_remains)
+
+Test(console_nodes_conf, a_running_console_notices_that_a_node_has_lost_its_address, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 5000\n");
+    struct node *node = cluster->nodes[0];
+    const char *seen = scratch_path("watch"), *path = node_path(node, "nodes.conf");
+    pid_t watch = slotctl_start(seen, scratch_printf("-p %d watch", node_port(node)));
+    wait_until(20000, file_size(seen) > 0);
+    const char *conf = file_read(path, NULL), *id = restart_without_nodes_conf(node);
+    const char *text = scratch_printf("%s has lost its address", id);
+    cr_assert(
+        wait_for(30000, strstr(file_read(seen, NULL), text) != NULL), "%s", file_read(seen, NULL));
+    node_kill(node);
+    file_write_text(path, conf);
+    node_restart(node);
+    wait_until(30000, node_calls(node, "cluster|nodes") > 1);
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+}
