@@ -8,6 +8,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/capacity.h"
+#include "console/model/format.h"
 #include "console/model/lost_keys.h"
 #include "console/model/lost_keys_evidence.h"
 #include "console/model/recovery.h"
@@ -556,4 +557,16 @@ bool last_seen_save_move_loss(
     loss.is_of_move = true;
     text_print(loss.text, sizeof loss.text, "%s", text);
     return last_seen_merge(model, true, &loss);
+}
+
+void last_seen_save_abandoned(
+    struct model *model, const struct slot_set *slots, int64_t keys, bool were_seen)
+{
+    struct model_event loss =
+        lost_keys_event(&(struct node_id){ "" }, client_wall_clock(), were_seen);
+    struct format count;
+    text_print(loss.text, sizeof loss.text, "a repair has given up the keys of %s: about %s%s",
+        format_slots(slots).text, format_keys(&count, keys),
+        were_seen ? "" : ", if the keys were spread evenly");
+    last_seen_merge(model, true, &loss);
 }

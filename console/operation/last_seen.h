@@ -22,6 +22,10 @@ bool last_seen_update(struct model *model, bool reports);
  * False: it wasn't saved, because the file can't be written or the list of losses is full. */
 bool last_seen_save_move_loss(
     struct model *model, const struct node_id *source, bool is_certain, const char *text);
+/* The same for the keys of slots that the user has chosen to reassign empty. Unless `were_seen`,
+ * their number is extrapolated from other slots, and the report is only a warning. */
+void last_seen_save_abandoned(
+    struct model *model, const struct slot_set *slots, int64_t keys, bool were_seen);
 /* How many keys without an expiry the former members of the cluster had when they were last seen
  * with some of these slots. Reads the file. */
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);

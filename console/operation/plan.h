@@ -119,6 +119,8 @@ struct plan {
     bool loses_keys;              /* the user has accepted that */
     struct slot_set accepted;     /* of a repair: see guard_request */
     bool may_have_lost_keys;      /* keys of its slots may be lost already; the notes say so */
+    int64_t abandoned_keys;       /* of a repair: about how many keys its reassigned slots had */
+    bool has_seen_abandoned;      /* otherwise that number is extrapolated */
     bool evicts;                  /* see plan_would_evict; the notes say so */
     enum plan_eviction eviction;
     bool replace;         /* of a reshard: overwrite keys that the target already has */

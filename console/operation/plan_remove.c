@@ -182,6 +182,11 @@ bool plan_remove(
             "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
             "afterwards",
             plan->nodes[removed].name);
+    else
+        plan_note(plan,
+            "if the cluster has lost keys, %s may still have them: copy its files before you start "
+            "it again or delete them",
+            plan->nodes[removed].name);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);
     plan_add_members(plan, model, false);
     if (plan->node_count == 1) {

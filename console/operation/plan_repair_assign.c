@@ -225,9 +225,12 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         "these slots should have about %s keys, but all known nodes together have %s. If the keys "
         "are on a forgotten node, assigning the slots would delete them. %s",
         format_count(&most, expected), format_count(&few, found), plan_repair_rejoin_advice);
-    if (plan_repair_accepts_all(repair))
+    if (plan_repair_accepts_all(repair)) {
+        repair->plan->abandoned_keys = expected - found;
+        repair->plan->has_seen_abandoned = expected == seen || 2 * lost >= expected;
         plan_note(repair->plan, "about %s keys in these slots are lost",
             format_count(&most, expected - found));
+    }
     return plan_repair_may_lose(repair, why);
 }
 

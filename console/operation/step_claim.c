@@ -7,6 +7,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/step.h"
 #include <stdint.h>
 #include <stdio.h>
@@ -42,6 +43,21 @@ static void step_claim_send(
         (void *)(intptr_t)end, argv, 2 + count);
 }
 
+/* Once for all steps, as soon as the first slot has its new owner. */
+static void step_claim_report_loss(struct operation *operation)
+{
+    struct plan *plan = &operation->plan;
+    struct slot_set slots = { { 0 } };
+    if (plan->abandoned_keys <= 0)
+        return;
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_CLAIM)
+            slot_set_add_all(&slots, plan->steps[i].slots);
+    last_seen_save_abandoned(
+        operation->options.model, &slots, plan->abandoned_keys, plan->has_seen_abandoned);
+    plan->abandoned_keys = 0;
+}
+
 static void step_claim_on_added(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -51,6 +67,7 @@ static void step_claim_on_added(
     } else if (!reply_is_ok(reply)) {
         step_claim_fail(operation, node, error);
     } else {
+        step_claim_report_loss(operation);
         operation->next_slot = end;
         step_claim_slots(operation, BATCH);
     }

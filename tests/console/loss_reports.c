@@ -661,3 +661,16 @@ Test(loss_reports, an_outdated_aof_shows_what_a_successor_lacks, CASE_TEST)
         cr_skip_test("only slotd reports where its append-only file ended");
     promote_restarted_replica("appendonly yes\n");
 }
+
+Test(loss_reports, keys_of_reassigned_slots_are_reported, CASE_TEST)
+{
+    cluster = cluster_start(3, 0, "cluster-node-timeout 1000\n");
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", KEYS);
+    slotctl("-p %d check", port);
+    node_kill(cluster->nodes[0]);
+    wait_until(60000, slotctl("-p %d --yes fix slots-not-served --accept-loss all", port) == 0);
+    expect_found(port, "keys-lost", "problem", "about 900 keys");
+    slotctl("-p %d -n remove %d", port, node_port(cluster->nodes[0]));
+    cr_expect(slotctl_printed("copy its files"), "%s", slotctl_output);
+}

@@ -265,6 +265,9 @@ static void slots_of_a_dead_primary_are_given_up(void)
     interrupt_fix("--accept-loss all", SIGINT);
     slotctl("-p %d fix --yes --accept-loss all", port);
     cr_expect_eq(slotctl("-p %d remove %d --yes", port, node_port(dead)), 0, "%s", slotctl_output);
+    cr_expect(slotctl("-p %d check", port) != 0 && slotctl_printed("has given up the keys"), "%s",
+        slotctl_output);
+    slotctl("-p %d check --dismiss", port);
     expect_clean(port);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", ALL), lost);
     cr_expect_eq(cluster_count_keys(cluster), ALL - lost);
