@@ -57,8 +57,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     static const char *const mode_texts[] = {
         [PLAN_FAILOVER_PLAIN] = "Fail over: the primary hands over, no write is lost",
         [PLAN_FAILOVER_FORCE] = "Force: don't wait for the primary; its last writes may be lost",
-        [PLAN_FAILOVER_TAKEOVER] =
-            "Take over without a vote: can't be undone; only if most primaries are down",
+        [PLAN_FAILOVER_TAKEOVER] = "Take over without a vote: only if most primaries are down",
     };
     struct plan plan = { 0 };
     if (!action_failover_plan(tui->model, node, (int)mode | ACCEPTS_LOSS, &plan, error))
@@ -71,7 +70,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     choice_dialog_add_text(dialog, "%s", plan.notes);
     if (plan.accepts_loss)
         choice_dialog_add_row(dialog, (int)mode | ACCEPTS_LOSS, -1,
-            "Accept the loss: take over although more than the last writes may be lost");
+            "Accept the loss: more than the last writes may be lost");
     else
         choice_dialog_add_row(dialog, (int)mode, -1, "%s", mode_texts[mode]);
     buffer_free(&summary);
