@@ -662,7 +662,9 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     keys->may_have_old_values |= again.existing.count > 0;
     if (again.written > 0 || again.existing.count > 0)
         cli_print(keys->cli, "a primary was restarted, replaced or emptied in the meantime\n");
-    if (again.written > 0)
+    if (keys->is_sole_writer) /* these include deletions, and new changes */
+        keys->written += again.written;
+    else if (again.written > 0)
         cli_print(keys->cli, "  %s written again, even if clients had deleted them\n",
             format_keys(&count, again.written));
     if (again.existing.count > 0)

@@ -67,8 +67,7 @@ struct import_follow {
     size_t node_count;         /* of the cluster, at the last check */
     int64_t checked;           /* client_now() when they were last asked */
     struct slot_set unwatched; /* slots that one of them may have had before it was seen */
-    struct slot_set deleted;   /* slots in which keys were deleted */
-    struct slot_set forgotten; /* those in which the name of such a key was not kept */
+    struct slot_set forgotten; /* slots with a deleted key whose name was not kept */
     size_t changed_bytes;      /* of all sources */
     size_t deleted_bytes;      /* the same */
     size_t stray_bytes;        /* the same */
@@ -169,7 +168,6 @@ static void follow_check_primaries(struct import_follow *follow)
 static void follow_note_deletion(struct follow_source *source, uint64_t database, struct bytes name)
 {
     struct import_follow *follow = source->follow;
-    slot_set_add(&follow->deleted, slot_of_key(name));
     if (follow->deleted_bytes < DELETED_MAX)
         follow->deleted_bytes += follow_add_name(source->deleted, database, name);
     else
@@ -442,14 +440,36 @@ static void follow_check_cluster(struct import_follow *follow)
         follow_note_primaries(follow, model);
 }
 
-/* The source is asked for each key, because it may have been created again. */
-static void follow_repeat_deletions(struct import_follow *follow)
+/* Those of the names that are in these slots. The caller owns the result. */
+static json_t *follow_select_names(json_t *all, const struct slot_set *slots)
 {
-    follow->deleted_bytes = 0;
+    json_t *selected = json_object(), *names;
+    const char *number;
+    json_object_foreach(all, number, names)
+    {
+        for (void *at = json_object_iter(names); at != NULL;
+             at = json_object_iter_next(names, at)) {
+            struct bytes name = { json_object_iter_key(at), json_object_iter_key_len(at) };
+            if (slot_set_has(slots, slot_of_key(name)))
+                follow_add_name(selected, strtoull(number, NULL, 10), name);
+        }
+    }
+    return selected;
+}
+
+/* Repeats all changes to the libraries and these slots. The source is asked for each deleted key,
+ * because it may have been created again. */
+static void follow_repeat(struct import_follow *follow, const struct slot_set *slots)
+{
+    if (follow->past_libraries != NULL) {
+        json_object_update_new(follow->past_libraries, follow->libraries);
+        follow->libraries = json_copy(follow->past_libraries);
+        follow_copy_functions(follow);
+    }
+    follow_copy_again(follow, slots);
     for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++) {
-        json_t *names = follow->sources[i].deleted;
-        follow->sources[i].deleted = json_object();
-        follow_copy_names(&follow->sources[i], names, true);
+        struct follow_source *source = &follow->sources[i];
+        follow_copy_names(source, follow_select_names(source->deleted, slots), true);
     }
 }
 
@@ -458,36 +478,25 @@ static void follow_watch_cluster(struct import_follow *follow)
 {
     follow_check_cluster(follow);
     if (!follow_has_failed(follow) && !slot_set_is_empty(&follow->unwatched))
-        follow_copy_again(follow, &follow->unwatched);
-    if (slot_set_overlaps(&follow->unwatched, &follow->deleted))
-        follow_repeat_deletions(follow);
+        follow_repeat(follow, &follow->unwatched);
     follow->unwatched = (struct slot_set){ 0 };
 }
 
 /* A replica may have taken over in this cluster, and may lack writes. */
-static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *keys)
+static void follow_repeat_slots(struct import_follow *follow, const struct slot_set *slots)
 {
     struct import *import = follow->import;
     follow_check_cluster(follow);
-    if (slot_set_overlaps(keys->only, &follow->forgotten))
-        import_keep_failure(import,
-            "a primary has been replaced or emptied in this cluster, which may still "
-            "have keys that were deleted");
-    import_check_sources(import);
+    if (slot_set_overlaps(slots, &follow->forgotten))
+        import_keep_failure(import, "a primary has been replaced or emptied, so this cluster may "
+                                    "still have keys that were deleted");
+    if (follow_has_failed(follow))
+        return;
     import_look_at_moves(import);
-    import_copy_sources(import, keys);
-    if (import->outdated || import_look_at_moves(import))
+    follow_repeat(follow, slots);
+    if (import_look_at_moves(import))
         import_keep_failure(
             import, "slots are being moved on the source: some keys may be missing");
-    import->written = keys;
-    import->changed = true;
-    if (slot_set_overlaps(keys->only, &follow->deleted))
-        follow_repeat_deletions(follow);
-    if (follow->libraries == NULL)
-        follow->libraries = json_copy(follow->past_libraries);
-    if (!follow_has_failed(follow))
-        follow_copy_changes(follow); /* the scan has made the source delete its expired keys */
-    import->changed = false;
 }
 
 /* --- the user --- */
@@ -593,13 +602,14 @@ static void follow_write(void *context, struct cli_keys *keys)
 {
     struct import_follow *follow = context;
     struct import *import = follow->import;
-    if (keys->only != NULL) {
-        follow_repeat_slots(follow, keys);
-        return;
-    }
+    const struct slot_set *repeated = keys->only;
+    keys->only = NULL; /* the source may change any slot during a repeat */
     import->written = keys;
     import->changed = true;
-    follow_copy_until_finished(follow);
+    if (repeated != NULL)
+        follow_repeat_slots(follow, repeated);
+    if (!follow_has_failed(follow))
+        follow_copy_until_finished(follow);
     import->changed = false;
 }
 

@@ -735,5 +735,31 @@ Test(console_follow, notices_a_failover_in_a_shard_that_was_added_meanwhile, CAS
         cr_assert_eq(slotctl("-p %d --yes %s", cluster_first_port(target), lines[i]), 0, "%s",
             slotctl_output);
     finish_import();
-    cr_expect(has_printed("written again"));
+    cr_expect(has_printed("in the meantime"));
+}
+
+/* The pause holds up the repeat for the first shard, while a client writes to the second. */
+Test(console_follow, writes_during_a_repeat_are_copied, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    target = cluster_start(2, 1, "%s", quick_sync);
+    struct node *first = target->nodes[0], *replica = cluster_replica_of(target, first);
+    node_expect(source, "OK", "SET {06S} 1");
+    start_import(source, "");
+    wait_until_following();
+    kill(import, SIGSTOP);
+    for (int i = 0; i < 2; i++) {
+        slotctl_wait_clean(target);
+        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(first),
+                         node_port(i == 0 ? replica : first)),
+            0, "%s", slotctl_output);
+    }
+    node_expect(first, "OK", "CLIENT PAUSE 60000 WRITE");
+    kill(import, SIGCONT);
+    kill(import, SIGUSR1);
+    wait_until(30000, node_info_number(first, "blocked_clients") > 0);
+    node_expect(source, "OK", "SET {a} late");
+    node_expect(first, "OK", "CLIENT UNPAUSE");
+    expect_end(0, "has all writes");
+    node_expect(target->nodes[1], "late", "GET {a}");
 }
