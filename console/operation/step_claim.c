@@ -204,7 +204,9 @@ static void step_claim_look_for_returned(struct operation *operation)
 /* The plan may be old: in the meantime the owner may have come back, with the keys. */
 void step_claim(struct operation *operation)
 {
+    unsigned last;
     operation->next_slot = 0;
+    slot_set_next_range(step_current(operation)->slots, &operation->next_slot, &last);
     operation->agreed = true;
     step_claim_look_for_returned(operation);
     operation->waiting = (unsigned)operation->plan.node_count;
