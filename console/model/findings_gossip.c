@@ -360,8 +360,15 @@ static void findings_find_strangers(
                 "%s has no bus link to %u other node%s, including %s",
                 finding_node_name(model, i).text, links.no_link, links.no_link == 1 ? "" : "s",
                 finding_node_name(model, links.no_link_node).text);
-            finding_advise(
-                finding, "make sure that the nodes can connect to each other's cluster bus ports");
+            const struct model_view_line *line = model_find_line(model, i, links.no_link_node);
+            struct address peer = model_node_peer_address(model->nodes[links.no_link_node]);
+            if (line != NULL && line->node->address.port == 0)
+                finding_advise(finding,
+                    "it has lost the address of that node, so run CLUSTER MEET %s %u %u on it",
+                    peer.ip, peer.port, peer.bus_port);
+            else
+                finding_advise(finding,
+                    "make sure that the nodes can connect to each other's cluster bus ports");
         }
     }
 }

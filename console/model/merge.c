@@ -78,13 +78,17 @@ static const struct model_view_line *merge_best_line(
 /* Drops nodes that were removed from a cluster that still exists, even if a user named them. */
 static void merge_drop_seeds_that_left(struct model *model, const bool *known)
 {
-    if (memchr(known, true, model->node_count) == NULL)
-        return;
+    bool exists = memchr(known, true, model->node_count) != NULL, has_seed = false;
     for (size_t i = 0; i < model->node_count; i++) {
         struct model_node *node = model->nodes[i];
-        if (node->member && node->slot_count == 0 && merge_is_alone(model, (int)i))
+        bool has_ended = node->contact == MODEL_PORT_CLOSED || node->address.port == 0;
+        if (exists && node->member && node->slot_count == 0 &&
+            (merge_is_alone(model, (int)i) || (has_ended && !known[i])))
             node->seed = false;
+        has_seed |= node->seed;
     }
+    if (!exists && !has_seed) /* the model must not become empty */
+        model->nodes[0]->seed = true;
 }
 
 static void merge_drop_unknown(
@@ -168,23 +172,28 @@ static void merge_find_new_ip(struct model *model, int index, int64_t now, int64
     }
 }
 
-/* The cluster lists a node as "noaddr" once another node answers at its address. A console that was
- * already running must then give the same advice as a new one. */
-static void merge_drop_address(
-    struct model *model, struct model_node *node, void (*release)(struct model_node *node))
+/* A node is listed as "noaddr" once another one answers at its address. Some peers may know its new
+ * address. Otherwise, a console that was already running forgets the old one, so that it gives the
+ * same advice as a new console. */
+static void merge_find_lost_address(struct model *model, int index, int64_t now, int64_t fresh_ms,
+    void (*release)(struct model_node *node))
 {
-    for (size_t i = 0; node->seed && i < model->node_count; i++) {
-        if (model->nodes[i]->member && model->nodes[i]->contact == MODEL_ANSWERED) {
-            model->nodes[i]->seed = true;
-            node->seed = false;
+    struct model_node *node = model->nodes[index];
+    if (node->contact != MODEL_OTHER_NODE && node->address.port != 0)
+        return;
+    node->new_ip[0] = '\0';
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *line = model_node_is_usable(model->nodes[i], now, fresh_ms)
+                                                 ? model_find_line(model, i, index)
+                                                 : NULL;
+        if (line != NULL && line->node->connected && line->node->address.port != 0) {
+            node->address = node->announced = line->node->address;
+            return;
         }
     }
-    if (node->seed)
-        return;
     if (release != NULL)
         release(node);
     node->address = node->announced = (struct address){ 0 };
-    node->new_ip[0] = '\0';
 }
 
 static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t fresh_ms,
@@ -202,8 +211,8 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
             continue;
         node->member |= known[i] || (model->node_count == 1 && line->node->range_count > 0);
         merge_take_line(node, line->node);
-        if (node->contact == MODEL_OTHER_NODE && line->node->address.port == 0)
-            merge_drop_address(model, node, release);
+        if (line->node->address.port == 0)
+            merge_find_lost_address(model, (int)i, now, fresh_ms, release);
         merge_find_new_ip(model, (int)i, now, fresh_ms);
         memcpy(node->hostname, node->view.hostname, sizeof node->hostname);
         if (model->rounds > 0 && node->replica && node_id_is_set(&node->primary) &&

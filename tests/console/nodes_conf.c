@@ -328,3 +328,19 @@ Test(console_nodes_conf, a_running_console_notices_that_a_node_has_lost_its_addr
     kill(watch, SIGTERM);
     waitpid(watch, NULL, 0);
 }
+
+Test(console_nodes_conf, a_running_console_drops_its_dead_seed_once_that_is_removed, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-node-timeout 2000\n");
+    struct node *seed = cluster_replica_of(cluster, cluster->nodes[0]);
+    const char *seen = scratch_path("watch");
+    pid_t watch = slotctl_start(seen, scratch_printf("-p %d watch", node_port(seed)));
+    wait_until(20000, file_size(seen) > 0);
+    node_kill(seed);
+    wait_until(
+        60000, slotctl("-p %d --yes remove %d", cluster_first_port(cluster), node_port(seed)) == 0);
+    cr_expect(wait_for(20000, strstr(file_read(seen, NULL), "was forgotten") != NULL), "%s",
+        file_read(seen, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+}
