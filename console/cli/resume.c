@@ -170,9 +170,8 @@ static int resume_fail_gone(
     return cli_fail(cli, CLI_PROBLEM,
         "this operation can't be %s, because node %.8s is no longer in the cluster. Unless it was "
         "emptied first, that node may have the only copy of any keys that were moved to it, so "
-        "copy its files before you start "
-        "it, and then run slotctl fix. To continue without it, run slotctl resume %u --forget, "
-        "and repeat the command with another node",
+        "copy its files before you start it, and then run slotctl fix. To continue without it, run "
+        "slotctl resume %u --forget, and repeat the command with another node",
         back ? "undone" : "finished", gone, entry->number);
 }
 

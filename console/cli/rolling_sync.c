@@ -111,15 +111,13 @@ static int rolling_sync_give_up(
     if (before->is_required || before->could_read)
         return cli_fail(cli, CLI_PROBLEM,
             "%s needs a full sync, but can't read all data of its primary. Upgrade or replace it, "
-            "or set rdb-format "
-            "as slotctl check advises. If its log shows no rejected command, you can instead run "
-            "slotctl resume "
-            "NUMBER --forget, and continue without --full-sync",
+            "or set rdb-format as slotctl check advises. If its log shows no rejected command, you "
+            "can instead run slotctl resume NUMBER --forget, and continue without --full-sync",
             node->name);
     cli_announce(cli,
         "warning: %s may be unable to read all data of its primary, so no full sync was forced. If "
-        "its log "
-        "shows that it rejected a replicated command just before its restart, it lacks that write",
+        "its log shows that it rejected a replicated command just before its restart, it lacks "
+        "that write",
         node->name);
     return CLI_DONE;
 }

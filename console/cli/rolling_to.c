@@ -142,9 +142,8 @@ static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const c
         !model_version_reads_slotd("valkey 9.0", known, model_node_has_valkey_format(known)))
         return cli_fail(cli, CLI_PROBLEM,
             "%s has hashes with field expiry or streams with idempotent IDs, and writes them in a "
-            "format that Valkey rejects. "
-            "For Valkey 9, set rdb-format to valkey, which drops idempotent IDs, and rewrite the "
-            "data files of all nodes",
+            "format that Valkey rejects. For Valkey 9, set rdb-format to valkey, which drops "
+            "idempotent IDs, and rewrite the data files of all nodes",
             node->name);
     int code = rolling_to_check_rdb_version(cli, node, program);
     return code == CLI_DONE && strcmp(program, "slotd") == 0

@@ -101,10 +101,8 @@ struct finding_text recovery_advise_on_skipped(const struct model_node *replica)
 {
     struct finding_text text = {
         "a restart doesn't bring back what it has skipped, so use slotctl replace with an empty "
-        "node "
-        "that runs the same server as its primary. If its log shows that the command was harmless, "
-        "or "
-        "it has had a full sync since, run CONFIG RESETSTAT on it instead"
+        "node that runs the same server as its primary. If its log shows that the command was "
+        "harmless, or it has had a full sync since, run CONFIG RESETSTAT on it instead"
     };
     if (!model_node_has_skipped_writes(replica))
         text_print(text.text, sizeof text.text,
@@ -558,15 +556,13 @@ static struct finding_text recovery_describe_newer_file(
     if (recovery->is_disconnected_early)
         text_print(text.text, sizeof text.text,
             "began its last successful save after %s (this host's time), and its last start was "
-            "more than "
-            "repl-timeout (60 s by default) before that time",
+            "more than repl-timeout (60 s by default) before that time",
             format_day_clock(
                 &time, model->merged_wall - own->link_down_for * 1000, model->merged_wall));
     else
         text_print(text.text, sizeof text.text,
             "began its last successful save after %s had stopped or lost its connection, and "
-            "wasn't restarted "
-            "in between (see their logs)",
+            "wasn't restarted in between (see their logs)",
             finding_node_name(model, recovery->replica).text);
     return text;
 }
