@@ -319,7 +319,7 @@ Test(console_nodes_conf, a_running_console_notices_that_a_node_has_lost_its_addr
     wait_until(20000, file_size(seen) > 0);
     const char *conf = file_read(path, NULL), *id = restart_without_nodes_conf(node);
     const char *text = scratch_printf("%s has lost its address", id);
-    cr_assert(
+    cr_expect(
         wait_for(30000, strstr(file_read(seen, NULL), text) != NULL), "%s", file_read(seen, NULL));
     node_kill(node);
     file_write_text(path, conf);
