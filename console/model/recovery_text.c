@@ -338,7 +338,7 @@ struct finding_text recovery_describe_alternative(
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
-            "replica was disconnected, and wasn't restarted in between: then back up the "
+            "replica was disconnected, with no restart in between: then back up the "
             "replica's keys, and start it instead (with appendonly yes if it was writing a "
             "complete append-only file)";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {

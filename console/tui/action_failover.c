@@ -70,7 +70,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     choice_dialog_add_text(dialog, "%s", plan.notes);
     if (plan.accepts_loss)
         choice_dialog_add_row(dialog, (int)mode | ACCEPTS_LOSS, -1,
-            "Accept the loss: more than the last writes may be lost");
+            "Accept the loss: older data may be lost, not just recent writes");
     else
         choice_dialog_add_row(dialog, (int)mode, -1, "%s", mode_texts[mode]);
     buffer_free(&summary);

@@ -269,7 +269,7 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
             choice_dialog_add_row(dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1,
                 "undo %u%s", entry->number,
                 json_object_get(entry->state, "is_blocked") != NULL
-                    ? " (only after its error has been resolved)"
+                    ? " (fix its error first)"
                     : "");
     }
     choice_dialog_open(tui, dialog, view_tasks_resume, NULL);
