@@ -262,7 +262,8 @@ static void cli_keys_on_answer(void *context, struct client_answer *answer)
     struct cli_keys_request *request = context;
     if (answer->result != CLIENT_ANSWERED) {
         cli_keys_fail_request(request->keys, answer->error);
-    } else if (cli_keys_take_reply(request, answer->reply)) {
+    } else if (reply_error_is(answer->reply, "CLUSTERDOWN") ||
+               cli_keys_take_reply(request, answer->reply)) {
         STAILQ_INSERT_TAIL(&request->keys->redirected, request, link);
         return;
     }
@@ -335,10 +336,13 @@ static void cli_keys_send_redirected(struct cli_keys *keys)
         STAILQ_REMOVE_HEAD(&keys->redirected, link);
         redisReply *reply = NULL;
         if (keys->failure[0] == '\0') {
-            reply = cli_route_database(keys->cli, request->database, argv, argc,
+            struct address planned = request->owner;
+            reply = cli_route_retrying(keys->cli, request->database, argv, argc,
                 cli_keys_limit(keys, request->payload.len), &request->owner, &error);
             if (reply == NULL)
                 cli_keys_keep_failure(keys, error.text);
+            if (!address_equal(&planned, &request->owner))
+                slot_set_add(&keys->rerouted, slot_of_key(buffer_bytes(&request->name)));
         }
         if (reply == NULL || cli_keys_take_reply(request, reply))
             keys->has_gaps = true;

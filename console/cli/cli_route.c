@@ -14,7 +14,7 @@
 #include "console/client/resolve.h"
 #include <stdio.h>
 
-enum { REDIRECTS_MAX = 16 };
+enum { REDIRECTS_MAX = 16, RETRIES_MAX = 30, RETRY_MS = 100 };
 
 /* The owner of the slot, or with ASK the node that it is migrating to. */
 static struct node_id cli_route_target(
@@ -164,16 +164,12 @@ static bool cli_route_follow(struct cli *cli, struct client_node *node,
     return found;
 }
 
-redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,
-    struct address *address, struct error *error)
-{
-    return cli_route_database(cli, 0, argv, argc, limit_ms, address, error);
-}
-
-redisReply *cli_route_database(struct cli *cli, unsigned database, const struct bytes *argv,
-    size_t argc, int64_t limit_ms, struct address *address, struct error *error)
+/* *is_unsettled: the failure is one that also occurs for a moment after a failover. */
+static redisReply *cli_route_once(struct cli *cli, unsigned database, const struct bytes *argv,
+    size_t argc, int64_t limit_ms, struct address *address, bool *is_unsettled, struct error *error)
 {
     bool asking = false;
+    *is_unsettled = false;
     for (int hop = 0; hop <= REDIRECTS_MAX; hop++) {
         struct client_node *node = cli_connection_database(cli, address, database);
         if (asking) {
@@ -185,6 +181,7 @@ redisReply *cli_route_database(struct cli *cli, unsigned database, const struct 
         }
         redisReply *reply = client_node_ask(node, argv, argc, limit_ms, error);
         struct reply_redirect redirect;
+        *is_unsettled = reply_error_is(reply, "CLUSTERDOWN");
         if (reply == NULL || !reply_redirect_parse(reply, &redirect))
             return reply;
         freeReplyObject(reply);
@@ -192,9 +189,31 @@ redisReply *cli_route_database(struct cli *cli, unsigned database, const struct 
             return NULL;
         asking = redirect.ask;
     }
+    *is_unsettled = true;
     error_set(error,
         "redirected more than %d times: the nodes disagree about the owner of the slot; see "
         "slotctl check",
         REDIRECTS_MAX);
     return NULL;
+}
+
+redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,
+    struct address *address, struct error *error)
+{
+    bool is_unsettled;
+    return cli_route_once(cli, 0, argv, argc, limit_ms, address, &is_unsettled, error);
+}
+
+redisReply *cli_route_retrying(struct cli *cli, unsigned database, const struct bytes *argv,
+    size_t argc, int64_t limit_ms, struct address *address, struct error *error)
+{
+    for (int retries = 0;; retries++) {
+        bool is_unsettled;
+        redisReply *reply =
+            cli_route_once(cli, database, argv, argc, limit_ms, address, &is_unsettled, error);
+        if (!is_unsettled || retries == RETRIES_MAX)
+            return reply;
+        freeReplyObject(reply);
+        client_run_for(cli->client, RETRY_MS);
+    }
 }

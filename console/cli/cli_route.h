@@ -10,8 +10,9 @@
  * reply, which may be an error reply. Returns NULL if there was none. */
 redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,
     struct address *address, struct error *error);
-/* The same for a database other than 0. */
-redisReply *cli_route_database(struct cli *cli, unsigned database, const struct bytes *argv,
+/* The same for commands that copy keys, in any database. Until all nodes have heard of a failover,
+ * they may reply with CLUSTERDOWN or redirect in a loop, so it retries for about three seconds. */
+redisReply *cli_route_retrying(struct cli *cli, unsigned database, const struct bytes *argv,
     size_t argc, int64_t limit_ms, struct address *address, struct error *error);
 
 #endif

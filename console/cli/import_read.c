@@ -27,7 +27,7 @@ static bool import_has_answers(void *context)
 }
 
 /* Returns whether there is a reply other than an error. An error is recorded, unless it is a
- * redirect or the source `may_refuse`. */
+ * redirect or CLUSTERDOWN, or the source `may_refuse`. */
 static bool import_take_answer(
     struct import_key *key, const struct client_answer *answer, bool may_refuse)
 {
@@ -39,6 +39,8 @@ static bool import_take_answer(
     if (answer->reply != NULL && reply_redirect_parse(answer->reply, &redirect)) {
         key->elsewhere = key->redirected = true;
         import->moving |= redirect.ask;
+    } else if (reply_error_is(answer->reply, "CLUSTERDOWN")) {
+        key->redirected = true;
     } else if (answer->reply == NULL || !may_refuse) {
         import_keep_failure(import, answer->error);
     }
@@ -153,20 +155,21 @@ static void import_send_read(struct client_node *node, struct import_key *key)
     }
 }
 
-/* The node that has the key now. NULL: there is a failure. */
+/* The node to ask for the key next; waits for a brief CLUSTERDOWN to end. NULL: there is a failure. */
 static struct client_node *import_find_holder(struct import *import, const struct import_key *key)
 {
     struct bytes argv[] = { import_expiry_command(import), key->name };
     struct address address = *client_node_address(import->source);
     unsigned database = (unsigned)import->from.number;
     struct error error;
-    if (!key->elsewhere)
+    if (!key->elsewhere && !key->redirected)
         return import->source;
-    redisReply *reply = cli_route_database(&import->reader, database, argv, 2, 0, &address, &error);
+    redisReply *reply = cli_route_retrying(&import->reader, database, argv, 2, 0, &address, &error);
     if (import_check_reply(import, reply, &error) == NULL)
         return NULL;
     freeReplyObject(reply);
-    return cli_connection_database(&import->reader, &address, database);
+    return key->elsewhere ? cli_connection_database(&import->reader, &address, database)
+                          : import->source;
 }
 
 static void import_read_again(struct import *import, struct import_key *key)
@@ -201,7 +204,8 @@ static void import_on_size(void *context, struct client_answer *answer)
         import_keep_failure(key->import, answer->error);
     else if (answer->error == NULL)
         key->bytes = answer->reply->type == REDIS_REPLY_INTEGER ? answer->reply->integer : 0;
-    else if (!reply_redirect_parse(answer->reply, &redirect))
+    else if (!reply_redirect_parse(answer->reply, &redirect) &&
+             !reply_error_is(answer->reply, "CLUSTERDOWN"))
         key->import->no_sizes = true;
 }
 

@@ -592,6 +592,23 @@ static void import_copies_all_keys(void)
 
 TEST_BOTH(console_nodes, import_copies_all_keys)
 
+/* After a failover, a node of Redis may briefly know no owner for some slots. */
+Test(console_nodes, import_waits_for_a_brief_clusterdown)
+{
+    const char *config = "cluster-require-full-coverage no\n";
+    struct node *ends[] = { node_start_owner("%s", config), node_start_owner("%s", config) };
+    for (int i = 0; i < 2; i++) {
+        node_expect(ends[0], "OK", "SET {b}%d value", i); /* slot 3300 */
+        slotctl_hold(scratch_printf("-p %d import %s", node_port(ends[1]), node_address(ends[0])));
+        node_expect(ends[i], "OK", "CLUSTER DELSLOTS 3300");
+        slotctl_unblock();
+        wait_until(20000, strstr(node_text(ends[i], "INFO errorstats"), "CLUSTERDOWN") != NULL);
+        node_expect(ends[i], "OK", "CLUSTER ADDSLOTS 3300");
+        cr_assert_eq(slotctl_release(), 0, "%s", slotctl_output);
+        node_expect(ends[1], "value", "GET {b}%d", i);
+    }
+}
+
 /* Ten keys expire per millisecond, so some are read in their last one. */
 Test(console_nodes, import_makes_no_key_permanent)
 {

@@ -188,6 +188,11 @@ void slotctl_hold(const char *line)
     wait_until(SLOTCTL_LIMIT_MS, slotctl_is_writing(slotctl_held.pid));
 }
 
+void slotctl_unblock(void)
+{
+    cr_assert_gt(fcntl(slotctl_held.output, F_SETPIPE_SZ, 128 * 1024), 0);
+}
+
 int slotctl_release(void)
 {
     static char text[100000];

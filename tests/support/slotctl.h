@@ -55,6 +55,8 @@ pid_t slotctl_start(const char *output, const char *line);
 /* Runs slotctl with --yes and the arguments in `line`, and returns when it has made its plan. It
  * is blocked in writing that plan until slotctl_release, so the test can change the cluster. */
 void slotctl_hold(const char *line);
+/* Lets it continue, and returns at once. slotctl_release must follow. */
+void slotctl_unblock(void);
 /* Lets it continue, and returns its exit code. Sets slotctl_output. */
 int slotctl_release(void);
 /* Whether it has ended. The caller still has to wait for it. */
