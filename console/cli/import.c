@@ -187,12 +187,11 @@ void import_copy_sources(void *context, struct cli_keys *keys)
 static bool import_has_moved(struct import *import)
 {
     import->moving |= import_look_at_moves(import);
-    if (import->moving) /* gives the move time to finish */
-        client_run_for(import->client, PAUSE_MS);
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;
     if (moved) {
+        client_run_for(import->client, PAUSE_MS); /* gives the nodes time to agree */
         import_find_primaries(import);
         import_check_sources(import);
         import_look_at_moves(import);

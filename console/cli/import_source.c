@@ -516,6 +516,25 @@ bool import_has_restarted(struct import *import)
     return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
+/* A checksum of the run ID and of the replication ID in this field of INFO. */
+static json_int_t import_identify_history(struct bytes info, const char *field)
+{
+    struct bytes run_id, replid;
+    return reply_field(info, "run_id", &run_id) && reply_field(info, field, &replid)
+               ? (json_int_t)crc64(crc64(0, run_id.data, run_id.len), replid.data, replid.len)
+               : 0;
+}
+
+/* Whether the node is a replica that has kept its data, as a primary does after a failover. A full
+ * resynchronization clears the second replication ID. */
+static bool import_continues_history(struct bytes info, json_int_t history)
+{
+    struct bytes role;
+    return history != 0 && reply_field(info, "role", &role) && bytes_is(role, "slave") &&
+           (import_identify_history(info, "master_replid") == history ||
+               import_identify_history(info, "master_replid2") == history);
+}
+
 /* Compares the reply of a source to INFO with the last one, which may be NULL. Returns what to
  * keep of it. */
 static json_t *import_compare_info(struct import *import, const char *address, struct bytes info,
@@ -527,7 +546,8 @@ static json_t *import_compare_info(struct import *import, const char *address, s
             before = json_integer_value(json_object_get(last, "evicted"));
     if (last != NULL && count > before)
         *evictions += count - before;
-    if (last != NULL && id != json_integer_value(json_object_get(last, "id"))) {
+    if (last != NULL && id != json_integer_value(json_object_get(last, "id")) &&
+        !import_continues_history(info, json_integer_value(json_object_get(last, "history")))) {
         error_set(&error,
             "%s in the source was restarted, promoted or resynchronized during the import, so keys "
             "may be missing. Make sure now that it still has them: a replica may have the only "
@@ -535,7 +555,8 @@ static json_t *import_compare_info(struct import *import, const char *address, s
             address);
         import_keep_failure(import, error.text);
     }
-    return json_pack("{s:I,s:I}", "id", id, "evicted", (json_int_t)count);
+    return json_pack("{s:I,s:I,s:I}", "id", id, "history",
+        import_identify_history(info, "master_replid"), "evicted", (json_int_t)count);
 }
 
 int64_t import_poll_sources(struct import *import)

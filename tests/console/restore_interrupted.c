@@ -539,6 +539,24 @@ Test(console_restore_interrupted, import_fails_if_a_source_restarts_before_it_is
     expect_import_to_notice(true, "or resynchronized during the import");
 }
 
+Test(console_restore_interrupted, import_accepts_a_source_that_is_demoted_without_loss, CASE_TEST)
+{
+    struct node *source = node_start("%s", ""), *replica = node_start_replica(source, "%s", ""),
+                *node = node_start_owner("");
+    int status;
+    node_expect(source, "OK", "SET key value");
+    wait_until(30000, node_in_sync(replica, source));
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source)));
+    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
+    node_expect(source, "OK", "FAILOVER");
+    wait_until(30000, node_has_role(replica, "master") && node_in_sync(source, replica));
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(scratch_path("output"), NULL));
+}
+
 Test(console_restore_interrupted, import_fails_if_most_keys_of_the_source_vanish, CASE_TEST)
 {
     expect_import_to_notice(false, "of the source's 10,000 keys were found");
