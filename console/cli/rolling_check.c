@@ -109,6 +109,25 @@ static void rolling_note_needed_replicas(struct cli *cli, const struct cli_nodes
     }
 }
 
+/* This is only a warning: the restart may remove the obstacle, or cause a full sync by itself. */
+static void rolling_warn_of_sync_obstacles(
+    struct cli *cli, const struct cli_nodes *nodes, const struct cli_nodes *synced)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary =
+            node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
+        struct error obstacle;
+        if (primary != MODEL_NOBODY && cli_nodes_include(nodes, &node->id) &&
+            (cli_nodes_include(synced, &node->id) ||
+                rolling_sync_is_needed(model, &node->id, false)) &&
+            !spare_check_full_sync(model, i, primary, &obstacle))
+            cli_announce(
+                cli, "warning: rolling may have to stop after a restart. %s", obstacle.text);
+    }
+}
+
 static bool rolling_check_moves(struct bytes clients, struct error *error)
 {
     for (struct other other; step_others_next(&clients, &other);)
@@ -295,5 +314,7 @@ int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
         code = rolling_check_successors(cli, nodes);
     if (code == CLI_DONE)
         rolling_note_needed_replicas(cli, nodes);
+    if (code == CLI_DONE && !rolling_to_is_slotd(program))
+        rolling_warn_of_sync_obstacles(cli, nodes, synced);
     return code;
 }

@@ -60,6 +60,23 @@ const char *spare_find_sync_obstacle(
                : NULL;
 }
 
+bool spare_check_full_sync(const struct model *model, int replica, int primary, struct error *error)
+{
+    const char *obstacle = spare_find_sync_obstacle(model->nodes[replica], model->nodes[primary]);
+    if (obstacle != NULL)
+        return error_set(error,
+            "%s must be emptied for a full sync, which would probably fail: %s. Repair that first",
+            finding_node_name(model, replica).text, obstacle);
+    if (!model_node_is_slotd(model->nodes[replica]) &&
+        setting_number(&model->nodes[replica]->settings, SETTING_VALIDITY_FACTOR, 1) == 0)
+        return error_set(error,
+            "%s must be emptied for a full sync, and could then be elected without keys, because "
+            "its cluster-replica-validity-factor is 0. Raise it first, both with CONFIG SET and in "
+            "its configuration file",
+            finding_node_name(model, replica).text);
+    return true;
+}
+
 /* Whether the replica could copy the data of this primary: it can read that version's format, and
  * the same login works there as at its current primary. Otherwise, moving it would leave both shards
  * without a replica. One that has the only copy of keys or JSON documents must stay where it is. */

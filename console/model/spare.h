@@ -13,6 +13,10 @@ bool spare_is_denied(const struct model_node *node, const struct model_node *pri
 /* Why a full sync of the node with this primary would probably fail; NULL: no reason is known. */
 const char *spare_find_sync_obstacle(
     const struct model_node *node, const struct model_node *primary);
+/* Whether the replica may be emptied to force a full sync with this primary. If not, the error
+ * says what to change. */
+bool spare_check_full_sync(
+    const struct model *model, int replica, int primary, struct error *error);
 /* The replica that should move to this shard, because its own shard has others; if possible one
  * that isn't on the host of the shard's primary. MODEL_NOBODY: there is none. */
 int spare_find_replica(const struct model *model, int shard);

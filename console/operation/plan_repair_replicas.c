@@ -79,18 +79,8 @@ static bool plan_repair_add_full_sync(
     if (model->nodes[primary]->figures.busy_script[0] != '\0')
         return error_set(error, "%s can't send a copy of its data until its %s has ended",
             finding_node_name(model, primary).text, model->nodes[primary]->figures.busy_script);
-    const char *obstacle = spare_find_sync_obstacle(model->nodes[replica], model->nodes[primary]);
-    if (obstacle != NULL)
-        return error_set(error,
-            "%s must be emptied for a full sync, which would probably fail: %s. Repair that first",
-            finding_node_name(model, replica).text, obstacle);
-    if (!model_node_is_slotd(model->nodes[replica]) &&
-        setting_number(&model->nodes[replica]->settings, SETTING_VALIDITY_FACTOR, 1) == 0)
-        return error_set(error,
-            "%s must be emptied for a full sync, and could then be elected without keys, because "
-            "its cluster-replica-validity-factor is 0. Raise it first, both with CONFIG SET and in "
-            "its configuration file",
-            finding_node_name(model, replica).text);
+    if (!spare_check_full_sync(model, replica, primary, error))
+        return false;
     if (!guard_permits(model, &(struct guard_request){ GUARD_MEET }, error))
         return false;
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);

@@ -258,3 +258,15 @@ Test(console_rolling_resume, ends_if_the_node_is_forgotten_during_its_restart, L
         1, "%s", slotctl_output);
     cr_expect(slotctl_printed("as: unknown"), "%s", slotctl_output);
 }
+
+Test(console_rolling_resume, the_plan_names_an_obstacle_to_a_full_sync, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(2, 1, 1, "repl-diskless-sync-delay 0\n");
+    int port = node_port(cluster->nodes[1]);
+    for (int factor = 0; factor < 2; factor++) {
+        node_expect(
+            cluster->nodes[1], "OK", "CONFIG SET cluster-replica-validity-factor %d", factor);
+        cr_expect_eq(slotctl("-p %d -n rolling --at %d true", port, port), 0, "%s", slotctl_output);
+        cr_expect_eq(slotctl_printed("validity-factor is 0"), factor == 0, "%s", slotctl_output);
+    }
+}
