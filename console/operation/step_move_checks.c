@@ -102,6 +102,25 @@ static void step_check_failover(struct operation *operation)
         operation, operation->move->source, step_check_on_clients, NULL, "CLIENT", "LIST", NULL);
 }
 
+/* --- a source that is a replica lists the slots of its primary, and Redis would take those --- */
+
+static void step_check_on_source_role(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes info, role;
+    if (error == NULL && reply_text(reply, &info) && reply_field(info, "role", &role) &&
+        bytes_is(role, "slave"))
+        step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, BYTES("that node has become a replica"));
+    else
+        step_check_continue(operation);
+}
+
+static void step_check_source_role(struct operation *operation)
+{
+    step_ask_words(operation, operation->move->source, step_check_on_source_role, NULL, "INFO",
+        "replication", NULL);
+}
+
 /* --- Redis replaces the target's libraries, and ignores commands that fail there --- */
 
 static void step_check_libraries(struct operation *operation)
@@ -501,6 +520,7 @@ static const struct {
     { step_check_streams, CHECK_FROM_OTHER },
     { step_check_jobs, CHECK_WITH_VALKEY },
     { step_check_failover, CHECK_REDIS },
+    { step_check_source_role, CHECK_REDIS },
     { step_check_room, 0 },
     { step_check_last, 0 },
     { step_check_roles, 0 },

@@ -489,3 +489,23 @@ Test(atomic_peers, a_redis_target_that_fails_after_the_handover_is_reported, LON
     const char *text = file_read(output, NULL);
     cr_expect(strstr(text, "1 of 1 slots were moved") || strstr(text, "keys moved in"), "%s", text);
 }
+
+Test(atomic_peers, redis_takes_no_slots_from_the_new_primary_of_its_source, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *third = cluster->nodes[2];
+    node_expect(source, "OK", "SET b value");
+    pid_t pid = start_held_reshard(source, target, 0, 99);
+    kill(pid, SIGSTOP);
+    release_job(source);
+    wait_until(LIMIT, cluster_owner_of_slot(cluster, 0) == target);
+    cluster_wait_ok(cluster, LIMIT);
+    node_text(third, "CLUSTER MIGRATION IMPORT 64 5460");
+    wait_until(LIMIT, node_has_role(source, "slave"));
+    cluster_wait_ok(cluster, LIMIT);
+    kill(pid, SIGCONT);
+    expect_held_reshard_fails(pid, "has become a replica");
+    cr_expect_eq(cluster_owner_of_slot(cluster, 99), third);
+}
