@@ -326,6 +326,23 @@ int64_t cli_keys_limit(const struct cli_keys *keys, size_t len)
     return limit + (int64_t)len * 1000 / BYTES_PER_SECOND;
 }
 
+/* The key needs room on the next node, too. */
+static bool cli_keys_on_redirect(void *context, const struct address *next, struct error *error)
+{
+    const struct cli_keys_request *request = context;
+    struct cli_keys *keys = request->keys;
+    struct bytes name = buffer_bytes(&request->name);
+    struct cli_key_list key = { 0 };
+    slot_set_add(&keys->rerouted, slot_of_key(name));
+    if (request->payload.len == 0 ||
+        !cli_room_is_watched(keys->room, model_find_address(keys->cli->model, next)))
+        return true;
+    int64_t need = cli_room_need(name, buffer_bytes(&request->payload));
+    cli_key_list_add(&key, name);
+    return cli_room_take(keys->room, next, need) ||
+           cli_room_ask(keys->room, next, key.names, need, error);
+}
+
 static void cli_keys_send_redirected(struct cli_keys *keys)
 {
     struct cli_keys_request *request;
@@ -336,13 +353,12 @@ static void cli_keys_send_redirected(struct cli_keys *keys)
         STAILQ_REMOVE_HEAD(&keys->redirected, link);
         redisReply *reply = NULL;
         if (keys->failure[0] == '\0') {
-            struct address planned = request->owner;
-            reply = cli_route_retrying(keys->cli, request->database, argv, argc,
-                cli_keys_limit(keys, request->payload.len), &request->owner, &error);
+            struct cli_route_request route = { argv, argc, request->database,
+                cli_keys_limit(keys, request->payload.len), .retries = true,
+                .on_redirect = cli_keys_on_redirect, .context = request };
+            reply = cli_route(keys->cli, &route, &request->owner, &error);
             if (reply == NULL)
                 cli_keys_keep_failure(keys, error.text);
-            if (!address_equal(&planned, &request->owner))
-                slot_set_add(&keys->rerouted, slot_of_key(buffer_bytes(&request->name)));
         }
         if (reply == NULL || cli_keys_take_reply(request, reply))
             keys->has_gaps = true;
@@ -412,18 +428,16 @@ static struct cli_keys_request *cli_keys_new_request(unsigned database, struct b
 /* Returns whether the key's owner can take it without evicting keys. */
 static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct bytes payload)
 {
-    const struct model *model = keys->cli->model;
     struct error why;
-    if (!cli_room_is_watched(keys->room))
+    if (!cli_room_is_watched(keys->room, keys->cli->model->slots[slot_of_key(name)].owner))
         return true;
-    int owner = model->slots[slot_of_key(name)].owner;
-    struct node_id id = owner != MODEL_NOBODY ? model->nodes[owner]->id : (struct node_id){ "" };
+    struct address owner = cli_keys_find_owner(keys->cli, name);
     int64_t need = cli_room_need(name, payload);
-    if (cli_room_take(keys->room, &id, need))
+    if (cli_room_take(keys->room, &owner, need))
         return true;
     struct cli_key_list key = { 0 };
     cli_key_list_add(&key, name);
-    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &id, key.names, need, &why))
+    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &owner, key.names, need, &why))
         cli_keys_keep_failure(keys, why.text);
     return keys->failure[0] == '\0';
 }

@@ -6,6 +6,7 @@
 
 #include "common/memory.h"
 #include "common/rdb_skip.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -23,11 +24,11 @@ enum {
 };
 
 struct cli_room_node {
-    struct node_id id;
+    struct node_id id; /* empty: the address was not known at the beginning */
     struct address address;
     char name[64];
     int64_t evicted; /* its evicted_keys at the beginning; -1: not known */
-    bool limited;    /* it has a maxmemory, and may evict keys */
+    bool limited;    /* it could evict keys when it was last asked */
     int64_t budget;  /* bytes */
     int64_t asked;   /* client_now(); 0: not yet */
 };
@@ -41,6 +42,12 @@ bool cli_room_is_limited(const struct model_node *node)
 }
 
 /* --- the plan --- */
+
+/* The node that gets the new keys of a slot. */
+static int cli_room_receiver(const struct model_slot *slot)
+{
+    return slot->migrating_to != MODEL_NOBODY ? slot->migrating_to : slot->owner;
+}
 
 /* Returns whether the node would evict keys for these bytes. Sets `why` unless it has room. The
  * bytes are an estimate, which can be three times too high. */
@@ -95,7 +102,7 @@ int cli_room_announce(struct cli_room *room, double certain)
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         int64_t bytes = 0;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-            bytes += cli->model->slots[slot].owner == i ? room->bytes[slot] : 0;
+            bytes += cli_room_receiver(&cli->model->slots[slot]) == i ? room->bytes[slot] : 0;
         evicts |= cli_room_would_evict(room, i, bytes, certain >= 1, &why);
         if (why.text[0] != '\0')
             cli_announce(cli, "%s", why.text);
@@ -116,19 +123,34 @@ int cli_room_announce(struct cli_room *room, double certain)
 
 /* --- while keys are written --- */
 
+/* The model's maxmemory-policy is read less often than INFO, and may be outdated. */
+static bool cli_room_may_be_limited(const struct model_node *node)
+{
+    return node->figures.memory_max > 0 || cli_room_is_limited(node);
+}
+
+static bool cli_room_has_limits(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (cli_room_may_be_limited(model->nodes[i]))
+            return true;
+    return false;
+}
+
 void cli_room_begin(struct cli_room *room)
 {
     const struct model *model = room->cli->model;
-    room->nodes = memory_alloc_zeroed(model->node_count + 1, sizeof *room->nodes);
+    if (cli_room_has_limits(model)) /* the plan's counts of evictions may be old */
+        cli_model(room->cli);
+    room->capacity = model->node_count + 1;
+    room->nodes = memory_alloc_zeroed(room->capacity, sizeof *room->nodes);
     for (room->count = 0; room->count < model->node_count; room->count++) {
         const struct model_node *node = model->nodes[room->count];
         struct cli_room_node *own = &room->nodes[room->count];
         *own = (struct cli_room_node){ .id = node->id,
             .address = node->address,
-            .evicted = node->figures_at != 0 ? node->figures.evicted : -1,
-            .limited = cli_room_is_limited(node) };
+            .evicted = node->figures_at != 0 ? node->figures.evicted : -1 };
         model_node_name(model, (int)room->count, own->name, sizeof own->name);
-        room->limited |= own->limited;
     }
 }
 
@@ -140,9 +162,26 @@ static struct cli_room_node *cli_room_find(const struct cli_room *room, const st
     return NULL;
 }
 
-bool cli_room_is_watched(const struct cli_room *room)
+/* Adds the node if its address is new. The pointer is valid until the next call. */
+static struct cli_room_node *cli_room_at(struct cli_room *room, const struct address *address)
 {
-    return room != NULL && room->limited && !room->accepted;
+    char name[ADDRESS_TEXT_MAX];
+    for (size_t i = 0; i < room->count; i++)
+        if (address_equal(&room->nodes[i].address, address))
+            return &room->nodes[i];
+    MEMORY_RESERVE(room->nodes, room->capacity, room->count + 1);
+    struct cli_room_node *node = &room->nodes[room->count++];
+    *node = (struct cli_room_node){ .address = *address, .evicted = -1 };
+    address_format(name, address);
+    text_print(node->name, sizeof node->name, "%s", name);
+    return node;
+}
+
+bool cli_room_is_watched(const struct cli_room *room, int node)
+{
+    return room != NULL && !room->accepted &&
+           (node != MODEL_NOBODY ? cli_room_may_be_limited(room->cli->model->nodes[node])
+                                 : cli_room_has_limits(room->cli->model));
 }
 
 /* A node with lower limits for compact encodings converts such a value to a hash table. */
@@ -161,12 +200,10 @@ int64_t cli_room_need(struct bytes name, struct bytes payload)
     return 2 * (int64_t)(KEY_BYTES + name.len + value + payload.len);
 }
 
-bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need)
+bool cli_room_take(struct cli_room *room, const struct address *address, int64_t need)
 {
-    struct cli_room_node *node = cli_room_find(room, id);
-    if (node == NULL || !node->limited)
-        return true;
-    if (node->budget < CHARGE * need || client_now() - node->asked > BUDGET_MS)
+    struct cli_room_node *node = cli_room_at(room, address);
+    if ((node->limited && node->budget < CHARGE * need) || client_now() - node->asked > BUDGET_MS)
         return false;
     node->budget -= CHARGE * need;
     return true;
@@ -182,7 +219,7 @@ static bool cli_room_read_info(
     int64_t left = max - reply_field_number(info, "used_memory", 0) +
                    reply_field_number(info, "mem_not_counted_for_evict", 0);
     int64_t evicted = reply_field_number(info, "evicted_keys", -1);
-    if (node->asked == 0) /* the plan may be old */
+    if (node->evicted < 0)
         node->evicted = evicted;
     node->asked = client_now();
     node->limited = max > 0 && !(reply_field(info, "maxmemory_policy", &policy) &&
@@ -199,10 +236,10 @@ static bool cli_room_read_info(
                format_bytes(&needed, need + RESERVE));
 }
 
-bool cli_room_ask(struct cli_room *room, const struct node_id *id, const char *key, int64_t need,
-    struct error *why)
+bool cli_room_ask(struct cli_room *room, const struct address *address, const char *key,
+    int64_t need, struct error *why)
 {
-    struct cli_room_node *node = cli_room_find(room, id);
+    struct cli_room_node *node = cli_room_at(room, address);
     struct bytes argv[] = { BYTES("INFO") }, info;
     redisReply *reply = client_node_ask(
         cli_connection(room->cli, &node->address), argv, 1, cli_request_ms(room->cli), why);
@@ -222,7 +259,7 @@ bool cli_room_report(struct cli_room *room, struct error *why)
     struct cli *cli = room->cli;
     struct format keys;
     int64_t total = 0;
-    if (room->limited) /* otherwise the last poll of cli_keys_write_all is recent enough */
+    if (cli_room_has_limits(cli->model)) /* otherwise the last poll is recent enough */
         cli_model(cli);
     for (size_t i = 0; i < cli->model->node_count; i++) {
         const struct model_node *now = cli->model->nodes[i];

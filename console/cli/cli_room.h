@@ -18,9 +18,8 @@ struct cli_room {
     bool expiring;             /* some of the keys expire */
     int64_t source_ahead; /* ms that their server's clock is ahead of ours; 0: about the same */
 
-    struct cli_room_node *nodes; /* owned; all that the model had at cli_room_begin */
-    size_t count;
-    bool limited; /* some of them may evict keys */
+    struct cli_room_node *nodes; /* owned */
+    size_t count, capacity;
 };
 
 #define CLI_ROOM_OPTION                                                                            \
@@ -45,16 +44,17 @@ int cli_room_check_clocks(const struct cli_room *room);
 /* To be called before the first write. */
 void cli_room_begin(struct cli_room *room);
 
-/* Whether writes must take their room first. room may be NULL. */
-bool cli_room_is_watched(const struct cli_room *room);
+/* Whether writes to this node of the model must take their room first. room may be NULL, and node
+ * may be MODEL_NOBODY. */
+bool cli_room_is_watched(const struct cli_room *room, int node);
 /* The memory that a key may need while it is written, in bytes. */
 int64_t cli_room_need(struct bytes name, struct bytes payload);
 /* Takes the bytes from the room of a node. False: its budget doesn't cover them. */
-bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need);
+bool cli_room_take(struct cli_room *room, const struct address *address, int64_t need);
 /* Asks the node how much is left, and takes the bytes. All earlier writes must have been answered.
  * False: the key must not be written. `key` is its name as the error shows it. */
-bool cli_room_ask(struct cli_room *room, const struct node_id *id, const char *key, int64_t need,
-    struct error *why);
+bool cli_room_ask(struct cli_room *room, const struct address *address, const char *key,
+    int64_t need, struct error *why);
 
 /* Prints which nodes have evicted keys since cli_room_begin. If any have, returns false and sets
  * `why`. */

@@ -165,13 +165,14 @@ static bool cli_route_follow(struct cli *cli, struct client_node *node,
 }
 
 /* *is_unsettled: the failure is one that also occurs for a moment after a failover. */
-static redisReply *cli_route_once(struct cli *cli, unsigned database, const struct bytes *argv,
-    size_t argc, int64_t limit_ms, struct address *address, bool *is_unsettled, struct error *error)
+static redisReply *cli_route_once(struct cli *cli, const struct cli_route_request *request,
+    struct address *address, bool *is_unsettled, struct error *error)
 {
+    int64_t limit_ms = request->limit_ms;
     bool asking = false;
     *is_unsettled = false;
     for (int hop = 0; hop <= REDIRECTS_MAX; hop++) {
-        struct client_node *node = cli_connection_database(cli, address, database);
+        struct client_node *node = cli_connection_database(cli, address, request->database);
         if (asking) {
             struct bytes word = BYTES("ASKING");
             redisReply *ok = client_node_ask(node, &word, 1, limit_ms, error);
@@ -179,13 +180,15 @@ static redisReply *cli_route_once(struct cli *cli, unsigned database, const stru
                 return NULL;
             freeReplyObject(ok);
         }
-        redisReply *reply = client_node_ask(node, argv, argc, limit_ms, error);
+        redisReply *reply = client_node_ask(node, request->argv, request->argc, limit_ms, error);
         struct reply_redirect redirect;
         *is_unsettled = reply_error_is(reply, "CLUSTERDOWN");
         if (reply == NULL || !reply_redirect_parse(reply, &redirect))
             return reply;
         freeReplyObject(reply);
-        if (!cli_route_follow(cli, node, &redirect, limit_ms, address, error))
+        if (!cli_route_follow(cli, node, &redirect, limit_ms, address, error) ||
+            (request->on_redirect != NULL &&
+                !request->on_redirect(request->context, address, error)))
             return NULL;
         asking = redirect.ask;
     }
@@ -197,21 +200,13 @@ static redisReply *cli_route_once(struct cli *cli, unsigned database, const stru
     return NULL;
 }
 
-redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,
+redisReply *cli_route(struct cli *cli, const struct cli_route_request *request,
     struct address *address, struct error *error)
 {
-    bool is_unsettled;
-    return cli_route_once(cli, 0, argv, argc, limit_ms, address, &is_unsettled, error);
-}
-
-redisReply *cli_route_retrying(struct cli *cli, unsigned database, const struct bytes *argv,
-    size_t argc, int64_t limit_ms, struct address *address, struct error *error)
-{
-    for (int retries = 0;; retries++) {
+    for (int left = request->retries ? RETRIES_MAX : 0;; left--) {
         bool is_unsettled;
-        redisReply *reply =
-            cli_route_once(cli, database, argv, argc, limit_ms, address, &is_unsettled, error);
-        if (!is_unsettled || retries == RETRIES_MAX)
+        redisReply *reply = cli_route_once(cli, request, address, &is_unsettled, error);
+        if (!is_unsettled || left == 0)
             return reply;
         freeReplyObject(reply);
         client_run_for(cli->client, RETRY_MS);

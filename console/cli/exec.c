@@ -62,7 +62,8 @@ static int exec_run(struct cli *cli, const struct cli_arguments *arguments)
         free(argv);
         return code;
     }
-    redisReply *reply = cli_route(cli, argv, argc, cli->options.timeout_ms, &address, &error);
+    struct cli_route_request request = { argv, argc, .limit_ms = cli->options.timeout_ms };
+    redisReply *reply = cli_route(cli, &request, &address, &error);
     free(argv);
     if (reply == NULL)
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);

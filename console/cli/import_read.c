@@ -164,7 +164,8 @@ static struct client_node *import_find_holder(struct import *import, const struc
     struct error error;
     if (!key->elsewhere && !key->redirected)
         return import->source;
-    redisReply *reply = cli_route_retrying(&import->reader, database, argv, 2, 0, &address, &error);
+    struct cli_route_request request = { argv, 2, database, .retries = true };
+    redisReply *reply = cli_route(&import->reader, &request, &address, &error);
     if (import_check_reply(import, reply, &error) == NULL)
         return NULL;
     freeReplyObject(reply);

@@ -641,9 +641,9 @@ Test(console_restore_interrupted, keys_that_are_refused_in_a_repeat_are_reported
     expect_failure_in_repeat("rename-command RESTORE \"\"\n", "400 keys refused");
 }
 
-Test(console_restore_interrupted, evictions_in_a_repeat_are_reported, VARIANT_TEST)
+Test(console_restore_interrupted, a_repeat_stops_before_evictions, VARIANT_TEST)
 {
-    expect_failure_in_repeat("maxmemory-policy allkeys-lru\n", "lost to eviction");
+    expect_failure_in_repeat("maxmemory-policy allkeys-lru\n", "might evict keys");
 }
 
 /* It isn't known which keys it has written, so all existing keys are kept. */
@@ -682,4 +682,26 @@ Test(console_restore_interrupted, resumed_import_fails_if_the_source_has_lost_it
     cr_expect(slotctl_printed("has 1 key instead of 40,000"), "%s", slotctl_output);
     cr_expect_not(slotctl_printed("--replace"), "%s", slotctl_output);
     cr_expect_eq(slotctl("%s", import), 0, "the loss is reported once: %s", slotctl_output);
+}
+
+/* The node is added, and the slot is opened, after the plan was made. */
+Test(console_restore_interrupted, redirected_writes_evict_no_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 0, "cluster-announce-ip 127.0.0.1\nmaxmemory 1gb\n");
+    struct node *source = node_start("%s", ""), *owner = cluster->nodes[0];
+    node_expect(source, "*", "EVAL %s 0",
+        "for i = 1, 400 do redis.call('SETRANGE', '{b}' .. i, 50000, 'x') end");
+    const char *line = scratch_printf("-p %d import %s", node_port(owner), node_address(source));
+    slotctl_hold(line);
+    struct node *target = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 5000000);
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(owner));
+    node_expect(owner, "OK", "CLUSTER SETSLOT 3300 MIGRATING %s", node_id(target));
+    cr_expect(slotctl_release() == 1 && slotctl_printed("might evict keys"), "%s", slotctl_output);
+    cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
+    cr_expect_eq(slotctl("--yes %s --accept-loss", line), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("lost to eviction"), "%s", slotctl_output);
 }
