@@ -366,6 +366,44 @@ static bool replace_is_known(void *context)
     return true;
 }
 
+/* A replica of the old ID that is down, while the node serves the slots again; or MODEL_NOBODY. */
+static int replace_find_lost_replica(const struct replacement *replacement)
+{
+    const struct model *model = replacement->cli->model;
+    int node = model_find_address(model, &replacement->address);
+    if (node == MODEL_NOBODY || model->nodes[node]->slot_count == 0)
+        return MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *replica = model->nodes[i];
+        if (replica->replica && node_id_equal(&replica->primary, &replacement->old) &&
+            replica->address.port != 0 && model_node_is_lost(replica) &&
+            !model_node_responds(replica))
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
+/* When such a replica of Redis or Valkey returns, it attributes the node's config epoch to the old
+ * ID, which had the same address. It can then win an election with its outdated keys. */
+static int replace_remove_lost_replicas(struct replacement *replacement)
+{
+    struct cli *cli = replacement->cli;
+    int code = CLI_DONE;
+    for (size_t left = cli->model->node_count; left > 0 && code == CLI_DONE; left--) {
+        struct plan plan;
+        struct error error;
+        if (cli_model(cli) == NULL)
+            return CLI_NO_CONNECTION;
+        int replica = replace_find_lost_replica(replacement);
+        if (replica == MODEL_NOBODY)
+            break;
+        code = plan_remove(cli->model, replica, true, &plan, &error)
+                   ? cli_plan_run(cli, &plan)
+                   : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    }
+    return code;
+}
+
 static int replace_all_steps_of_return(void *context)
 {
     struct replacement *replacement = context;
@@ -387,6 +425,8 @@ static int replace_all_steps_of_return(void *context)
         if (code == CLI_DONE && as_primary)
             client_run_until(replacement->cli->client, replace_is_known, replacement, FOLLOW_MS);
     }
+    if (code == CLI_DONE && replacement->accepts_loss)
+        code = replace_remove_lost_replicas(replacement);
     return code == CLI_DONE ? replace_remove(replacement) : code;
 }
 

@@ -207,15 +207,27 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     return true;
 }
 
-/* Whether the node has every write that it has acknowledged. With another fsync policy, a power
- * failure loses the last ones, which its replicas still have. That can't be detected: a node that
- * has loaded an append-only file doesn't know its offset, and changed values change no key
- * count. */
-static bool plan_rejoin_has_all_writes(const struct model_node *node)
+/* Whether the node has every write that it has acknowledged, unless its files were restored from a
+ * backup. With another fsync policy, a power failure loses the last ones, which the replica still
+ * has. Changed values change no key count. */
+static bool plan_rejoin_may_have_all_writes(
+    const struct model_node *node, const struct model_node *replica)
 {
+    const struct model_figures *own = &node->figures, *its = &replica->figures;
     return strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0 &&
-           node->figures.aof != MODEL_AOF_INCOMPLETE && node->figures.aof != MODEL_AOF_UNCERTAIN &&
-           strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
+           own->aof != MODEL_AOF_INCOMPLETE && own->aof != MODEL_AOF_UNCERTAIN &&
+           strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0 && own->keys > 0 &&
+           own->keys >= its->keys && recovery_count_beyond_aof(node, its->replid, its->offset) == 0;
+}
+
+/* Whether the replica has copied the node, or has the history that the node's append-only file
+ * names. Only the files of slotd name one. */
+static bool plan_rejoin_shares_history(
+    const struct model_node *node, const struct model_node *replica)
+{
+    const char *replid = replica->figures.replid;
+    return replid[0] != '\0' && (strcmp(replid, node->figures.replid) == 0 ||
+                                    strcmp(replid, node->figures.loaded_replid) == 0);
 }
 
 /* Neither a replica nor the node has all keys. The node may have been started in an empty
@@ -249,6 +261,19 @@ static bool plan_rejoin_refuse_loss(const struct rejoin *rejoin, const struct re
         finding_node_name(model, rejoin->old).text, copy.text);
 }
 
+static bool plan_rejoin_refuse_lost_replica(
+    const struct rejoin *rejoin, int replica, bool may_have_other_files)
+{
+    struct finding_text name = finding_node_name(rejoin->model, rejoin->node);
+    return error_set(rejoin->error,
+        "replica %s doesn't answer, and may have newer keys than %s. Back up its files, and stop "
+        "%s so that the replica can't sync from it. Then bring the replica back, and follow the "
+        "advice of slotctl check. If it is gone, or has lost its nodes.conf too, copy what is left "
+        "of its files, %sand repeat this command with --accept-loss",
+        finding_node_name(rejoin->model, replica).text, name.text, name.text,
+        may_have_other_files ? "make sure that the primary's old files are gone, " : "");
+}
+
 /* Whether the node has at least as many keys as an outdated replica, and offsets don't show that
  * the replica has all its writes. Then either may be newer, but usually the node is. */
 static bool plan_rejoin_may_be_newest(const struct rejoin *rejoin, const struct recovery *recovery)
@@ -270,7 +295,7 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
                         other = finding_node_name(model, replica);
     struct format keys, others;
     return error_set(rejoin->error,
-        "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
+        "%s has %s, which may be newer than the %s of replica %s, but no offset shows "
         "that. First run SAVE on both, and copy their RDB files for slotctl restore. To keep the "
         "keys of %s, repeat this command with --accept-loss but without --yes, and confirm only if "
         "the plan says that it joins as a primary. To keep the replica's keys, run slotctl "
@@ -306,30 +331,27 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     const struct model_node *node = model->nodes[rejoin->node];
-    struct finding_text name = finding_node_name(model, rejoin->node);
     struct recovery recovery = recovery_find(model, rejoin->old, MODEL_NOBODY);
     bool has_keys = node->figures.keys > 0;
-    bool has_all = has_keys && plan_rejoin_has_all_writes(node);
     bool has_copy = recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY;
     bool is_newest = has_copy && has_keys && plan_rejoin_is_newest(rejoin);
-    bool may_lose = !has_all && recovery.lost_replica != MODEL_NOBODY;
+    bool may_lose = recovery.lost_replica != MODEL_NOBODY;
     bool lacks = plan_rejoin_may_have_other_files(rejoin, &recovery);
     if (lacks && !rejoin->accepts_loss)
-        return plan_rejoin_refuse_loss(rejoin, &recovery);
+        return may_lose ? plan_rejoin_refuse_lost_replica(rejoin, recovery.lost_replica, true)
+                        : plan_rejoin_refuse_loss(rejoin, &recovery);
+    bool may_have_all =
+        has_copy && plan_rejoin_may_have_all_writes(node, model->nodes[recovery.replica]);
     bool in_doubt =
         has_copy && !is_newest &&
-        !(has_all && node->figures.keys >= model->nodes[recovery.replica]->figures.keys);
-    if (in_doubt && (lacks || may_lose || !plan_rejoin_may_be_newest(rejoin, &recovery)))
+        !(may_have_all && plan_rejoin_shares_history(node, model->nodes[recovery.replica]));
+    if (in_doubt && !may_have_all &&
+        (lacks || may_lose || !plan_rejoin_may_be_newest(rejoin, &recovery)))
         return plan_rejoin_fail_over(rejoin, &recovery);
+    if (may_lose && !rejoin->accepts_loss)
+        return plan_rejoin_refuse_lost_replica(rejoin, recovery.lost_replica, false);
     if (in_doubt && !rejoin->accepts_loss)
         return plan_rejoin_refuse_guess(rejoin, recovery.replica);
-    if (may_lose && !rejoin->accepts_loss)
-        return error_set(rejoin->error,
-            "replica %s doesn't answer, and may have newer keys than %s. Back up its files, and "
-            "stop %s so that the replica can't sync from it. Then bring the replica back, and "
-            "follow the advice of slotctl check. If it is gone, or has lost its nodes.conf too, "
-            "copy what is left of its files, and repeat this command with --accept-loss",
-            finding_node_name(model, recovery.lost_replica).text, name.text, name.text);
     if (!plan_rejoin_check_election(rejoin, &recovery))
         return false;
     plan_rejoin_as_primary(rejoin);
@@ -348,6 +370,11 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     if (may_lose || in_doubt)
         plan_note(rejoin->plan, "writes that only replica %s has are lost",
             finding_node_name(model, in_doubt ? recovery.replica : recovery.lost_replica).text);
+    if (may_lose)
+        plan_note(rejoin->plan,
+            "replicas of %s that don't answer are removed from the cluster, so that they can't be "
+            "elected later",
+            finding_node_name(model, rejoin->old).text);
     return true;
 }
 

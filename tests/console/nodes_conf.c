@@ -111,8 +111,10 @@ static void expect_primary_to_keep_its_keys(struct cluster *cluster)
     save(primary);
     expect_clean(port);
     const char *id = restart_without_nodes_conf(primary);
-    cr_assert_eq(
-        add_again(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
+    int code = add_again(port, "slots-not-served", "problem", id, primary);
+    if (!server_is_slotd() && slotctl_printed("no offset shows")) /* its AOF names no offset */
+        code = slotctl("-p %d --yes replace %s %s --accept-loss", port, id, node_address(primary));
+    cr_assert_eq(code, 0, "%s", slotctl_output);
     expect_clean(port);
     slotctl("-p %d status", port);
     cr_expect(slotctl_printed(scratch_printf("A      primary  %s", node_address(primary))), "%s",
@@ -162,6 +164,52 @@ Test(console_nodes_conf, an_aof_that_may_lack_writes_replaces_no_replica, VARIAN
         add_again(node_port(cluster->nodes[1]), "slots-not-served", "problem", id, primary), 0,
         "%s", slotctl_output);
     node_expect(replica, "new", "GET %s", key);
+}
+
+Test(console_nodes_conf, an_aof_from_a_backup_replaces_no_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(
+        3, 1, "appendonly yes\nappendfsync always\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *key = cluster_find_key(cluster, primary),
+               *folder = node_path(primary, "appendonlydir");
+    node_expect(primary, "OK", "SET %s old", key);
+    cr_assert_eq(
+        shell_run(FINDING_LIMIT_MS, NULL, "cp -r '%s' '%s'", folder, node_path(primary, "backup")),
+        0);
+    node_expect(primary, "OK", "SET %s new", key);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    node_add_config(primary, "appenddirname backup\n");
+    const char *id = restart_without_nodes_conf(primary);
+    cr_assert_eq(
+        add_again(node_port(cluster->nodes[1]), "slots-not-served", "problem", id, primary), 0,
+        "%s", slotctl_output);
+    node_expect(replica, "new", "GET %s", key);
+}
+
+/* The first primary returns with its keys, and the second is empty. */
+Test(console_nodes_conf, a_replica_that_is_down_is_awaited_or_removed, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "appendonly yes\nappendfsync always\n");
+    int port = node_port(cluster->nodes[2]);
+    for (int i = 0; i < 2; i++) {
+        struct node *primary = cluster->nodes[i], *replica = cluster_replica_of(cluster, primary);
+        const char *gone = scratch_printf("%s", node_id(replica));
+        wait_until(FINDING_LIMIT_MS,
+            strcmp(node_text(primary, "SET %s value", i == 0 ? "b" : "c"), "OK") == 0);
+        wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+        node_kill(replica);
+        if (i == 1)
+            node_add_config(primary, "appenddirname empty\ndbfilename empty.rdb\n");
+        const char *id = restart_without_nodes_conf(primary);
+        cr_assert_eq(
+            add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
+        cr_assert(slotctl_printed("bring the replica back"), "%s", slotctl_output);
+        cr_assert_eq(
+            slotctl("-p %d --yes replace %s %s --accept-loss", port, id, node_address(primary)), 0,
+            "%s", slotctl_output);
+        cr_expect_null(strstr(node_text(cluster->nodes[2], "CLUSTER NODES"), gone));
+    }
 }
 
 static void a_whole_shard_without_nodes_conf_is_added_again(void)
