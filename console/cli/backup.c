@@ -378,7 +378,9 @@ static bool backup_take(void *context, struct bytes bytes, struct error *error)
     }
     /* Syncs incrementally, so that no node has to wait long for us. */
     if (shard->bytes - shard->synced >= SYNC_BYTES) {
-        fdatasync(shard->fd);
+        if (fdatasync(shard->fd) != 0) /* Linux reports the error only once */
+            return error_set(error, "can't write %s/%s: %s", shard->backup->folder.path,
+                shard->file, strerror(errno));
         shard->synced = shard->bytes;
     }
     backup_show_copied(shard->backup);

@@ -1,9 +1,11 @@
 /* slotctl backup: which nodes it copies, and what it does if the cluster changes meanwhile. */
+#include "tests/support/bad_host.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
+#include <errno.h>
 #include <signal.h>
 #include <sys/wait.h>
 
@@ -473,4 +475,15 @@ Test(console_backup, redis_nodes_in_one_directory_are_copied_one_at_a_time, CASE
         node_expect(cluster->nodes[i], "OK", "FLUSHALL");
     cr_expect_eq(slotctl("%s restore %s", at, scratch_path("backup")), 0, "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 3000), 0);
+}
+
+/* Only files of over 32 MB are synced before they are complete. */
+Test(console_backup, fails_if_an_early_sync_fails, CASE_TEST)
+{
+    struct node *node = node_start_owner("rdbcompression no\n");
+    node_expect(node, "*", "SETRANGE key 34000000 x");
+    bad_host_begin((struct bad_host){ .fsync_errno = EIO });
+    int code = slotctl("-p %d --yes backup %s", node_port(node), scratch_path("backup"));
+    bad_host_end();
+    cr_expect(code == 1 && slotctl_printed(".rdb: Input/output error"), "%s", slotctl_output);
 }

@@ -7,7 +7,7 @@
 
 /* What is wrong with a host, as tests/tool/bad_host.c reads it. */
 struct bad_host {
-    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s;
+    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s, fsync_errno;
 };
 
 /* Servers started between bad_host_begin and bad_host_end run on this host. The host may change

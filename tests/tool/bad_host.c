@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 struct bad_host {
-    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s;
+    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s, fsync_errno;
 };
 
 static const volatile struct bad_host *bad_host = &(const struct bad_host){ 0 };
@@ -63,6 +63,10 @@ time_t time(time_t *copy)
 int fdatasync(int fd)
 {
     usleep((useconds_t)bad_host->fsync_ms * 1000);
+    if (bad_host->fsync_errno != 0) {
+        errno = (int)bad_host->fsync_errno;
+        return -1;
+    }
     return (int)syscall(SYS_fdatasync, fd);
 }
 
