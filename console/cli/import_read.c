@@ -175,6 +175,9 @@ static struct client_node *import_find_holder(struct import *import, const struc
 
 static void import_read_again(struct import *import, struct import_key *key)
 {
+    if (key->redirected && !key->elsewhere && !import->changed && import->owners.len > 0 &&
+        !slot_set_has(&import->owned, slot_of_key(key->name)))
+        key->read = key->elsewhere = true; /* a stray: its slot has no owner */
     for (int i = 0; !key->read && import->failure[0] == '\0'; i++) {
         struct client_node *node = import_find_holder(import, key);
         if (i == READS_MAX) {

@@ -607,6 +607,13 @@ Test(console_nodes, import_waits_for_a_brief_clusterdown)
         cr_assert_eq(slotctl_release(), 0, "%s", slotctl_output);
         node_expect(ends[1], "value", "GET {b}%d", i);
     }
+
+    /* A slot that has no owner from the start doesn't keep other keys from being copied. */
+    node_expect(ends[0], "OK", "SET a value");
+    node_expect(ends[0], "OK", "CLUSTER DELSLOTS 3300");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(ends[1]), node_address(ends[0])), 1);
+    cr_expect(slotctl_printed("2 keys could not be copied"), "%s", slotctl_output);
+    node_expect(ends[1], "value", "GET a");
 }
 
 /* Ten keys expire per millisecond, so some are read in their last one. */
