@@ -195,6 +195,7 @@ static bool import_has_moved(struct import *import)
         import_find_primaries(import);
         import_check_sources(import);
         import_look_at_moves(import);
+        import_poll_sources(import);
     }
     return moved;
 }
@@ -350,18 +351,19 @@ static struct error import_check_interrupted(const struct import *import)
 static void import_report_evictions(struct import *import)
 {
     struct format keys;
-    struct error text;
-    int64_t count = import_poll_sources(import);
-    if (count == 0)
+    if (import->failure[0] == '\0' || import->may_evict)
+        import_poll_sources(import);
+    if (import->evictions == 0)
         return;
-    error_set(&text,
-        "the source has evicted %s in the meantime, so this cluster may lack them too. Reading "
-        "keys needs some memory there, which counts toward its maxmemory",
-        format_keys(&keys, count));
-    if (import->follow || import->refusal.text[0] != '\0')
-        cli_announce(import->cli, "warning: %s", text.text);
-    else
-        import->refusal = text;
+    format_keys(&keys, import->evictions);
+    import->evictions = 0;
+    cli_announce(import->cli,
+        "warning: the source has evicted %s in the meantime, so this cluster may lack them too. "
+        "Reading keys needs some memory there, which counts toward its maxmemory",
+        keys.text);
+    if (!import->follow && import->refusal.text[0] == '\0')
+        error_set(&import->refusal, "the copy may be incomplete, because the source has evicted %s",
+            keys.text);
 }
 
 /* Returns the exit code. */
@@ -463,8 +465,7 @@ static int import_copy_all(void *context)
         import_follow_run(import->follower, &total);
     }
     import_follow_free(import->follower);
-    if (import->failure[0] == '\0')
-        import_report_evictions(import);
+    import_report_evictions(import);
     int code = import_report(import, &total);
     if (code != CLI_DONE || loss.text[0] == '\0' || import->follow)
         return code;

@@ -64,6 +64,7 @@ struct import {
     struct import_key keys[IMPORT_GROUP_MAX];
     int64_t key_bytes;    /* the estimate for a key of unknown size */
     bool may_evict;       /* a source has maxmemory, or doesn't report it */
+    int64_t evictions;    /* keys that the source has evicted since that was last reported */
     bool no_sizes;        /* the source has refused MEMORY USAGE */
     json_t *polled;       /* owned; by address, what the last import_poll_sources has found */
     size_t waiting;       /* for answers */
@@ -111,9 +112,9 @@ void import_check_sources(struct import *import);
 /* Whether a node of the source has restarted since the last call, or is a replica whose replication
  * ID has changed. Call it only before the copy. */
 bool import_has_restarted(struct import *import);
-/* Returns how many keys the sources have evicted since the last call, as far as they report that.
- * Fails if one has restarted meanwhile. Also sets import->may_evict. */
-int64_t import_poll_sources(struct import *import);
+/* Adds the keys that the present and former sources have evicted since the last call to
+ * import->evictions. Fails if one has restarted meanwhile. Also sets import->may_evict. */
+void import_poll_sources(struct import *import);
 /* Counts the keys of each database again, which adds those that were empty before. Fails if the
  * cluster lacks one. Call this before a scan. */
 void import_find_databases(struct import *import);

@@ -516,7 +516,7 @@ bool import_has_restarted(struct import *import)
     return before != 0 && import->run_ids != 0 && before != import->run_ids;
 }
 
-/* A checksum of the run ID and of the replication ID in this field of INFO. */
+/* A checksum of the run ID and of the ID in this field of INFO. */
 static json_int_t import_identify_history(struct bytes info, const char *field)
 {
     struct bytes run_id, replid;
@@ -535,19 +535,35 @@ static bool import_continues_history(struct bytes info, json_int_t history)
                import_identify_history(info, "master_replid2") == history);
 }
 
+/* It may also have been emptied by a reshard, or been stopped after a manual failover. */
+static void import_warn_of_former_source(
+    struct import *import, const char *address, const char *what)
+{
+    cli_progress_end(import->cli);
+    cli_announce(import->cli,
+        "warning: %s, a former primary of the source, %s. If a replica replaced it without having "
+        "all its keys, this cluster may lack them too",
+        address, what);
+}
+
 /* Compares the reply of a source to INFO with the last one, which may be NULL. Returns what to
  * keep of it. */
 static json_t *import_compare_info(struct import *import, const char *address, struct bytes info,
-    const json_t *last, int64_t *evictions)
+    const json_t *last, bool is_former)
 {
     struct error error;
-    json_int_t id = (json_int_t)import_identify(0, info);
+    json_int_t id = (json_int_t)import_identify(0, info),
+               run = import_identify_history(info, "run_id");
     int64_t count = reply_field_number(info, "evicted_keys", 0),
             before = json_integer_value(json_object_get(last, "evicted"));
     if (last != NULL && count > before)
-        *evictions += count - before;
-    if (last != NULL && id != json_integer_value(json_object_get(last, "id")) &&
-        !import_continues_history(info, json_integer_value(json_object_get(last, "history")))) {
+        import->evictions += count - before;
+    bool has_changed =
+        last != NULL && id != json_integer_value(json_object_get(last, "id")) &&
+        !import_continues_history(info, json_integer_value(json_object_get(last, "history")));
+    if (has_changed && is_former && run == json_integer_value(json_object_get(last, "run"))) {
+        import_warn_of_former_source(import, address, "was resynchronized");
+    } else if (has_changed) {
         error_set(&error,
             "%s in the source was restarted, promoted or resynchronized during the import, so keys "
             "may be missing. Make sure now that it still has them: a replica may have the only "
@@ -555,32 +571,48 @@ static json_t *import_compare_info(struct import *import, const char *address, s
             address);
         import_keep_failure(import, error.text);
     }
-    return json_pack("{s:I,s:I,s:I}", "id", id, "history",
+    return json_pack("{s:I,s:I,s:I,s:I}", "id", id, "run", run, "history",
         import_identify_history(info, "master_replid"), "evicted", (json_int_t)count);
 }
 
-int64_t import_poll_sources(struct import *import)
+/* Removes the node from `last`, the results of the previous poll. */
+static void import_poll_source(
+    struct import *import, const struct address *source, json_t *last, bool is_former)
 {
+    char address[ADDRESS_TEXT_MAX];
     struct bytes info;
-    json_t *last = import->polled;
-    int64_t evictions = 0;
+    struct error error;
+    address_format(address, source);
+    redisReply *reply =
+        client_node_ask(cli_connection(&import->reader, source), &BYTES("INFO"), 1, 0, &error);
+    bool has_info = !reply_is_error(reply) && reply_text(reply, &info);
+    import->may_evict |=
+        !is_former && (!has_info || reply_field_number(info, "maxmemory", -1) != 0);
+    if (has_info)
+        json_object_set_new(import->polled, address,
+            import_compare_info(import, address, info, json_object_get(last, address), is_former));
+    else if (is_former)
+        import_warn_of_former_source(import, address, "doesn't answer");
+    json_object_del(last, address);
+    freeReplyObject(reply);
+}
+
+void import_poll_sources(struct import *import)
+{
+    json_t *last = import->polled, *result;
+    const char *name;
+    void *next;
     import->polled = json_object();
-    for (size_t i = 0; i < import->source_count; i++) {
-        char address[ADDRESS_TEXT_MAX];
+    for (size_t i = 0; i < import->source_count; i++)
+        import_poll_source(import, &import->sources[i], last, false);
+    json_object_foreach_safe(last, next, name, result)
+    {
+        struct address former;
         struct error error;
-        address_format(address, &import->sources[i]);
-        import_open_source(import, &import->sources[i], 0);
-        redisReply *reply = client_node_ask(import->source, &BYTES("INFO"), 1, 0, &error);
-        bool has_info = !reply_is_error(reply) && reply_text(reply, &info);
-        import->may_evict |= !has_info || reply_field_number(info, "maxmemory", -1) != 0;
-        if (has_info)
-            json_object_set_new(import->polled, address,
-                import_compare_info(
-                    import, address, info, json_object_get(last, address), &evictions));
-        freeReplyObject(reply);
+        if (address_parse(bytes_of(name), &former, &error))
+            import_poll_source(import, &former, last, true);
     }
     json_decref(last);
-    return evictions;
 }
 
 void import_find_databases(struct import *import)

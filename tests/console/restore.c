@@ -261,6 +261,8 @@ static void import_makes_the_source_evict_nothing(void)
     wait_until(30000, strstr(node_text(source, "INFO commandstats"), "cmdstat_dump:") != NULL);
     node_expect(source, "OK", "CONFIG SET maxmemory %lld", (long long)used - 6000000);
     wait_until(30000, node_integer(source, "DBSIZE") < 100);
+    if (server_is_slotd()) /* another failure must not hide the evictions */
+        kill(pid, SIGINT);
     node_expect(target, "OK", "CLIENT UNPAUSE");
     int status;
     waitpid(pid, &status, 0);

@@ -705,3 +705,26 @@ Test(console_restore_interrupted, redirected_writes_evict_no_keys, CASE_TEST)
     cr_expect_eq(slotctl("--yes %s --accept-loss", line), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("lost to eviction"), "%s", slotctl_output);
 }
+
+/* The import is held up at the first primary of the source while the other is replaced. */
+Test(console_restore_interrupted, import_fails_if_a_replaced_source_has_restarted, CASE_TEST)
+{
+    struct cluster *source = cluster_start(2, 1, "cluster-node-timeout 60000\n");
+    struct node *node = node_start_owner("");
+    int status;
+    cluster_fill(source, "k", 10000);
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("output"),
+        scratch_printf("-p %d --yes import %s", node_port(node), node_address(source->nodes[0])));
+    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
+    struct node *unread = source->nodes[node_calls(source->nodes[0], "scan") > 0];
+    node_expect(cluster_replica_of(source, unread), "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, node_has_role(unread, "slave"));
+    node_stop(unread);
+    node_restart(unread);
+    cluster_wait_ok(source, 20000);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(scratch_path("output"), NULL);
+    cr_expect(status != 0 && strstr(output, "was restarted") != NULL, "%s", output);
+}
