@@ -366,24 +366,7 @@ static bool replace_is_known(void *context)
     return true;
 }
 
-/* A replica of the old ID that is down, while the node serves the slots again; or MODEL_NOBODY. */
-static int replace_find_lost_replica(const struct replacement *replacement)
-{
-    const struct model *model = replacement->cli->model;
-    int node = model_find_address(model, &replacement->address);
-    if (node == MODEL_NOBODY || model->nodes[node]->slot_count == 0)
-        return MODEL_NOBODY;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *replica = model->nodes[i];
-        if (replica->replica && node_id_equal(&replica->primary, &replacement->old) &&
-            replica->address.port != 0 && model_node_is_lost(replica) &&
-            !model_node_responds(replica))
-            return i;
-    }
-    return MODEL_NOBODY;
-}
-
-/* When such a replica of Redis or Valkey returns, it attributes the node's config epoch to the old
+/* When a replica of Redis or Valkey returns, it attributes the node's config epoch to the old
  * ID, which had the same address. It can then win an election with its outdated keys. */
 static int replace_remove_lost_replicas(struct replacement *replacement)
 {
@@ -394,7 +377,7 @@ static int replace_remove_lost_replicas(struct replacement *replacement)
         struct error error;
         if (cli_model(cli) == NULL)
             return CLI_NO_CONNECTION;
-        int replica = replace_find_lost_replica(replacement);
+        int replica = plan_rejoin_find_lost_replica(cli->model, &replacement->old);
         if (replica == MODEL_NOBODY)
             break;
         code = plan_remove(cli->model, replica, true, &plan, &error)
@@ -545,8 +528,9 @@ const struct cli_command replace_command = {
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "
         "is its old ID, and HOST:PORT is its address. The node serves its slots again in three "
         "cases: no replica has a copy; its RDB file is newer than the data of its replicas; or it "
-        "has an append-only file with appendfsync always, and at least as many keys as its "
-        "replica. Otherwise it becomes a replica in its shard, and its keys are replaced, provided "
+        "has an append-only file with appendfsync always, and its replica is known to have no "
+        "other writes. Otherwise it becomes a replica in its shard, and its keys are replaced, "
+        "provided "
         "that the replication offsets show that the shard has all its writes.\n"
         "With --accept-loss, it is enough that a node of the shard, other than an outdated "
         "replica, has at least as many keys. The option also lets the node serve the slots if it "

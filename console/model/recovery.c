@@ -366,6 +366,17 @@ bool recovery_has_diverged(const struct model *model, int primary, int a, int b)
            !recovery_continues(second, first);
 }
 
+/* Whether replica `b` has copied the node that has the address of its primary now, while `a` still
+ * has the primary's data. */
+static bool recovery_is_original(const struct model *model, int primary, int a, int b)
+{
+    const struct model_node *first = model->nodes[a], *second = model->nodes[b];
+    return model->nodes[primary]->address.port == 0 && second->figures.link_up &&
+           !first->figures.link_up && first->figures.keys >= second->figures.keys &&
+           recovery_has_diverged(model, primary, a, b) &&
+           recovery_copy_of(model, model->nodes[primary], first) == RECOVERY_FULL_COPY;
+}
+
 /* Whether replica `a` has diverged with more keys, while `b` is empty, or appears to have received
  * only PINGs since it left the history of `a`. */
 static bool recovery_supersedes(const struct model *model, int primary, int a, int b)
@@ -388,6 +399,8 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
         return model_has_more_keys_at_same_offset(first, second);
     if (recovery_supersedes(model, primary, a, b) || recovery_supersedes(model, primary, b, a))
         return recovery_supersedes(model, primary, a, b);
+    if (recovery_is_original(model, primary, a, b) || recovery_is_original(model, primary, b, a))
+        return recovery_is_original(model, primary, a, b);
     if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
         return copy > other;
     if (replica_json_of(model, first) == REPLICA_JSON_LACKS &&

@@ -178,6 +178,9 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
  * replica that doesn't answer may have newer keys. */
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
     bool accepts_loss, struct plan *plan, struct error *error);
+/* A replica of the old ID that is down; or MODEL_NOBODY. With accepts_loss, the caller must remove
+ * these before the old ID. */
+int plan_rejoin_find_lost_replica(const struct model *model, const struct node_id *old);
 
 /* Removes a node, which must have no slots and no replicas. If it answers, it is reset.
  * accepts_loss: even if plan_remove_check_members fails. */

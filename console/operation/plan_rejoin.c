@@ -126,12 +126,45 @@ static void plan_rejoin_note_deletion(const struct rejoin *rejoin, int holder)
         finding_node_name(model, holder).text);
 }
 
+int plan_rejoin_find_lost_replica(const struct model *model, const struct node_id *old)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *replica = model->nodes[i];
+        if (replica->replica && node_id_equal(&replica->primary, old) &&
+            replica->address.port != 0 && model_node_is_lost(replica) &&
+            !model_node_responds(replica))
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
+static void plan_rejoin_note_removals(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    if (rejoin->accepts_loss &&
+        plan_rejoin_find_lost_replica(model, &model->nodes[rejoin->old]->id) != MODEL_NOBODY)
+        plan_note(rejoin->plan,
+            "replicas of %s that don't answer are removed from the cluster, so that they can't be "
+            "elected later",
+            finding_node_name(model, rejoin->old).text);
+}
+
 static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
 {
     struct plan *plan = rejoin->plan;
     const struct model_node *own = rejoin->model->nodes[rejoin->node];
     if (!plan_rejoin_may_overwrite(rejoin, rejoin->node, primary))
         return false;
+    int lost = plan_rejoin_find_lost_replica(rejoin->model, &rejoin->model->nodes[rejoin->old]->id);
+    if (lost != MODEL_NOBODY && !rejoin->accepts_loss) {
+        struct finding_text name = finding_node_name(rejoin->model, lost);
+        return error_set(rejoin->error,
+            "replica %s is down and still follows the old ID, so it could later be elected with "
+            "outdated keys. Bring it back as slotctl check advises, or run slotctl remove %s; then "
+            "repeat this command",
+            name.text, name.text);
+    }
+    plan_rejoin_note_removals(rejoin);
     int node = plan_rejoin_begin(rejoin), peer = plan_add_node(plan, rejoin->model, primary);
     plan_rejoin_add_members(rejoin);
     plan->nodes[node].primary = false;
@@ -204,6 +237,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     if (advice.text[0] != '\0')
         plan_note(plan, "%s", advice.text);
     plan_rejoin_note_deletion(rejoin, recovery->replica);
+    plan_rejoin_note_removals(rejoin);
     return true;
 }
 
@@ -274,6 +308,23 @@ static bool plan_rejoin_refuse_lost_replica(
         may_have_other_files ? "make sure that the primary's old files are gone, " : "");
 }
 
+static bool plan_rejoin_refuse_diverged(
+    const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model *model = rejoin->model;
+    struct format keys, others;
+    struct finding_text name = finding_node_name(model, recovery->replica);
+    return error_set(rejoin->error,
+        "the replicas %s (%s) and %s (%s) have different replication histories, so each may have "
+        "writes that the other lacks. One may have copied the restarted node. Run SAVE on both, "
+        "and copy their RDB files. To keep the keys of the first, run slotctl failover %s %s "
+        "--accept-loss, and then repeat this command",
+        name.text, format_keys(&keys, model->nodes[recovery->replica]->figures.keys),
+        finding_node_name(model, model_find_id(model, &recovery->diverged->id)).text,
+        format_keys(&others, recovery->diverged->figures.keys), name.text,
+        recovery->can_be_elected ? "--force" : "--takeover");
+}
+
 /* Whether the node has at least as many keys as an outdated replica, and offsets don't show that
  * the replica has all its writes. Then either may be newer, but usually the node is. */
 static bool plan_rejoin_may_be_newest(const struct rejoin *rejoin, const struct recovery *recovery)
@@ -337,9 +388,12 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     bool is_newest = has_copy && has_keys && plan_rejoin_is_newest(rejoin);
     bool may_lose = recovery.lost_replica != MODEL_NOBODY;
     bool lacks = plan_rejoin_may_have_other_files(rejoin, &recovery);
+    if (recovery.diverged != NULL && !is_newest)
+        return plan_rejoin_refuse_diverged(rejoin, &recovery);
+    if (recovery.lost_has_more && !rejoin->accepts_loss)
+        return plan_rejoin_refuse_lost_replica(rejoin, recovery.lost_replica, lacks);
     if (lacks && !rejoin->accepts_loss)
-        return may_lose ? plan_rejoin_refuse_lost_replica(rejoin, recovery.lost_replica, true)
-                        : plan_rejoin_refuse_loss(rejoin, &recovery);
+        return plan_rejoin_refuse_loss(rejoin, &recovery);
     bool may_have_all =
         has_copy && plan_rejoin_may_have_all_writes(node, model->nodes[recovery.replica]);
     bool in_doubt =
@@ -370,11 +424,7 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     if (may_lose || in_doubt)
         plan_note(rejoin->plan, "writes that only replica %s has are lost",
             finding_node_name(model, in_doubt ? recovery.replica : recovery.lost_replica).text);
-    if (may_lose)
-        plan_note(rejoin->plan,
-            "replicas of %s that don't answer are removed from the cluster, so that they can't be "
-            "elected later",
-            finding_node_name(model, rejoin->old).text);
+    plan_rejoin_note_removals(rejoin);
     return true;
 }
 

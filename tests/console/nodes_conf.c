@@ -212,6 +212,45 @@ Test(console_nodes_conf, a_replica_that_is_down_is_awaited_or_removed, CASE_TEST
     }
 }
 
+/* The replica of Redis copies the outdated node, and that of slotd doesn't. */
+Test(console_nodes_conf, a_replica_that_has_copied_the_new_node_is_not_preferred, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(
+        7, 2, 2, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *copier = cluster->nodes[2],
+                *keeper = cluster->nodes[3];
+    int port = node_port(cluster->nodes[1]);
+    node_expect(primary, "OK", "SET b old");
+    save(primary);
+    node_expect(primary, "OK", "SET b new");
+    wait_until(FINDING_LIMIT_MS, node_in_sync(copier, primary) && node_in_sync(keeper, primary));
+    const char *id = restart_without_nodes_conf(primary);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(copier, primary));
+    cr_assert_eq(
+        add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
+    const char *advice = scratch_printf("failover %d --takeover --accept-loss", node_port(keeper));
+    cr_assert(slotctl_printed(advice), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes %s", port, advice), 0, "%s", slotctl_output);
+    wait_until(FINDING_LIMIT_MS, strcmp(node_text(keeper, "GET b"), "new") == 0);
+}
+
+Test(console_nodes_conf, no_replica_is_left_with_the_old_id_as_its_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "cluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *successor = cluster->nodes[1];
+    int port = node_port(successor);
+    slotctl("-p %d status", port); /* remembers the shard */
+    node_kill(cluster->nodes[2]);
+    const char *id = restart_without_nodes_conf(primary);
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    cr_assert_eq(add_again(port, "node-down", "warning", id, primary), 1, "%s", slotctl_output);
+    cr_assert(slotctl_printed("still follows the old ID"), "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("-p %d --yes replace %s %s --accept-loss", port, id, node_address(primary)), 0,
+        "%s", slotctl_output);
+    cr_expect_not_null(strstr(node_text(successor, "CLUSTER INFO"), "cluster_known_nodes:2"));
+}
+
 static void a_whole_shard_without_nodes_conf_is_added_again(void)
 {
     enum { KEYS = 600 };
