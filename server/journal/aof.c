@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -93,14 +92,15 @@ static bool aof_complete_files(struct aof *aof, struct error *error)
     return true;
 }
 
-/* Opens the last increment, to append to it. */
-static bool aof_open_increment(struct aof *aof, struct error *error)
+/* Opens the last increment, to append to it, and sets *size to its length in bytes. */
+static bool aof_open_increment(struct aof *aof, int64_t *size, struct error *error)
 {
     if (!aof_files_enter(&aof->files, true, error) ||
         !aof_files_read_once(&aof->files, &aof->manifest, error) || !aof_complete_files(aof, error))
         return false;
     const char *name = aof_manifest_last_increment(&aof->manifest)->name;
-    aof->writer.fd = openat(aof->files.fd, name, O_WRONLY | O_CLOEXEC);
+    *size = aof_files_size(&aof->files, name);
+    aof->writer.fd = *size >= 0 ? openat(aof->files.fd, name, O_WRONLY | O_CLOEXEC) : -1;
     return aof->writer.fd >= 0 || aof_files_error(&aof->files, name, "cannot open the file", error);
 }
 
@@ -129,16 +129,14 @@ static bool aof_start_threads(struct aof *aof, struct error *error)
 }
 
 /* Continues the increment that aof_open_increment has opened. writer_mutex is held. */
-static void aof_begin_writing(struct aof *aof)
+static void aof_begin_writing(struct aof *aof, int64_t size)
 {
     aof_writer_attach(aof);
-    struct stat status = { 0 };
-    (void)fstat(aof->writer.fd, &status); /* an open regular file: cannot fail */
     int64_t offset = atomic_load(&aof->written_offset);
-    aof->writer.shift = offset - status.st_size;
+    aof->writer.shift = offset - size;
     aof_differences_forget(aof);
-    atomic_store(&aof->file_size, status.st_size);
-    int64_t others = atomic_load(&aof->other_size) - status.st_size;
+    atomic_store(&aof->file_size, size);
+    int64_t others = atomic_load(&aof->other_size) - size;
     atomic_store(&aof->other_size, others > 0 ? others : 0);
     atomic_store(&aof->first_rewrite, false);
     atomic_store(&aof->safe_offset, offset);
@@ -159,10 +157,11 @@ bool aof_start(struct aof *aof, struct error *error)
 {
     aof_writer_enter(aof);
     pthread_mutex_lock(&aof->files_mutex);
-    bool good = aof_open_increment(aof, error);
+    int64_t size = 0;
+    bool good = aof_open_increment(aof, &size, error);
     pthread_mutex_unlock(&aof->files_mutex);
     if (good)
-        aof_begin_writing(aof);
+        aof_begin_writing(aof, size);
     aof_writer_leave(aof);
     if (good && !aof_start_threads(aof, error)) {
         aof_end_writing(aof);

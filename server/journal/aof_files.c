@@ -403,11 +403,38 @@ static bool aof_files_check_temporary(
                files->dirname, name, files->filename);
 }
 
+/* The checks of the manifest would mistake a file that can't be examined for a missing one. */
+static bool aof_files_check_listing(const struct aof_files *files, struct error *error)
+{
+    int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    bool good = true;
+    while (good && folder != NULL) {
+        errno = 0;
+        const struct dirent *entry = readdir(folder);
+        if (entry == NULL)
+            break;
+        if (aof_files_is_part(files, entry->d_name) && aof_files_size(files, entry->d_name) < 0 &&
+            errno != ENOENT)
+            good = aof_files_error(files, entry->d_name, "cannot read the size of the file", error);
+    }
+    if (good && errno != 0)
+        good = error_set(error, "cannot list the directory %s/%s: %s", files->dir, files->dirname,
+            strerror(errno));
+    if (folder != NULL)
+        closedir(folder);
+    else if (fd >= 0)
+        close(fd);
+    return good;
+}
+
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     *manifest = (struct aof_manifest){ 0 };
     if (files->fd < 0)
         return true;
+    if (!aof_files_check_listing(files, error))
+        return false;
     char *name = aof_files_manifest_name(files);
     struct buffer text = { 0 };
     int fd = openat(files->fd, name, O_RDONLY | O_CLOEXEC);

@@ -372,13 +372,14 @@ static bool aof_load_commands(struct input *in, struct error *error)
     }
 }
 
+enum { MAGIC_LEN = 6 };
+
 /* Whether the file begins with an RDB file. A Valkey 9 file can't be loaded, but the error must say
  * so: if it said that the file is damaged, the operator would repair it and lose everything. */
-static bool aof_load_has_rdb(const struct input *in)
+static bool aof_load_has_rdb(struct bytes start)
 {
-    char magic[6];
-    return pread(in->fd, magic, sizeof magic, 0) == (ssize_t)sizeof magic &&
-           (memcmp(magic, "REDIS", 5) == 0 || memcmp(magic, "VALKEY", 6) == 0);
+    return start.len == MAGIC_LEN &&
+           (bytes_start_with(start, BYTES("REDIS")) || bytes_start_with(start, BYTES("VALKEY")));
 }
 
 static bool aof_load_contents(struct input *in, struct error *error)
@@ -386,7 +387,11 @@ static bool aof_load_contents(struct input *in, struct error *error)
     const char *base = strstr(in->name, ".base.rdb");
     if (in->size == 0 && base != NULL && strcmp(base, ".base.rdb") == 0)
         return aof_load_report_damage(in, error, "the RDB file is empty");
-    if (aof_load_has_rdb(in)) {
+    char magic[MAGIC_LEN];
+    ssize_t count = pread(in->fd, magic, sizeof magic, 0);
+    if (count < 0)
+        return aof_files_error(in->files, in->name, "cannot read the file", error);
+    if (aof_load_has_rdb((struct bytes){ magic, (size_t)count })) {
         int64_t len = in->loader->load_rdb(in->loader->context, in->fd, in->name, error);
         if (len < 0 || len > in->size)
             return error_prefix(error, "%s/%s", in->files->dirname, in->name);

@@ -3,10 +3,14 @@
 #include "server/config/config.h"
 #include "server/request/condition.h"
 #include "server/sys/callbacks.h"
+#include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/thread_pool.h"
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
+
+enum { RETRY_MS = 1000 };
 
 /* Set once, by aof_switch_open. */
 static struct aof *aof;
@@ -15,6 +19,8 @@ static struct journal *journal;
 /* Held while the AOF is being turned on or off. */
 static pthread_mutex_t switch_mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool closed; /* it stays off; guarded by switch_mutex */
+/* When to retry a restart that has failed (monotonic); 0: none has. Written under switch_mutex. */
+static _Atomic int64_t retry_ms;
 
 /* switch_mutex is held. */
 static bool aof_switch_may_start(struct error *error)
@@ -72,6 +78,7 @@ bool aof_switch_on(struct error *error)
 /* switch_mutex is held. */
 static bool aof_switch_stop(struct error *error)
 {
+    atomic_store(&retry_ms, 0);
     return !aof_is_on(aof) || aof_stop(aof, AOF_STOP_MS, error);
 }
 
@@ -100,16 +107,31 @@ bool aof_switch_resume(struct error *error)
     return ok;
 }
 
-bool aof_switch_restart(struct error *error)
+/* switch_mutex is held. */
+static void aof_switch_start_again(void)
 {
-    bool ok = true;
+    struct error error;
+    bool fails = config_is(CONFIG_APPENDONLY) && !aof_is_on(aof) && !closed &&
+                 !aof_start_with_rewrite(aof, &error);
+    if (fails && !aof_switch_has_failed())
+        log_write(LOG_WARNING, "Cannot restart the append-only file: %s. Retrying once per second",
+            error.text);
+    atomic_store(&retry_ms, fails ? clock_monotonic_ms() + RETRY_MS : 0);
+}
+
+void aof_switch_restart(void)
+{
     pthread_mutex_lock(&switch_mutex);
     if (config_is(CONFIG_APPENDONLY)) {
         aof_switch_stop(NULL);
-        ok = aof_switch_may_start(error) && aof_start_with_rewrite(aof, error);
+        aof_switch_start_again();
     }
     pthread_mutex_unlock(&switch_mutex);
-    return ok;
+}
+
+bool aof_switch_has_failed(void)
+{
+    return atomic_load(&retry_ms) != 0;
 }
 
 /* ---- In the background ---- */
@@ -126,16 +148,7 @@ static void aof_switch_end_job(void)
     callbacks_run(ended);
 }
 
-/* appendonly may have changed while the job waited, and again while it stopped the AOF.
- * switch_mutex is held. */
-static void aof_switch_start_again(void)
-{
-    struct error error;
-    if (config_is(CONFIG_APPENDONLY) && !aof_is_on(aof) && !closed &&
-        !aof_start_with_rewrite(aof, &error))
-        log_write(LOG_WARNING, "Cannot restart the append-only file: %s", error.text);
-}
-
+/* appendonly may have changed while the job waited, and again while it stopped the AOF. */
 static void aof_switch_off_job(void *arg)
 {
     struct error error;
@@ -159,6 +172,15 @@ static void aof_switch_renew_job(void *arg)
         aof_stop(aof, 0, NULL);
         aof_switch_start_again();
     }
+    pthread_mutex_unlock(&switch_mutex);
+    aof_switch_end_job();
+}
+
+static void aof_switch_retry_job(void *arg)
+{
+    pthread_mutex_lock(&switch_mutex);
+    if (aof_switch_has_failed()) /* otherwise a full sync may have turned it off */
+        aof_switch_start_again();
     pthread_mutex_unlock(&switch_mutex);
     aof_switch_end_job();
 }
@@ -212,6 +234,13 @@ void aof_switch_renew_soon(void)
 {
     if (!aof_switch_is_busy())
         aof_switch_begin_job(aof_switch_renew_job);
+}
+
+void aof_switch_retry_if_due(void)
+{
+    if (aof_switch_has_failed() && clock_monotonic_ms() >= atomic_load(&retry_ms) &&
+        !aof_switch_is_busy())
+        aof_switch_begin_job(aof_switch_retry_job);
 }
 
 void aof_switch_delete_history_soon(void)

@@ -45,7 +45,11 @@ bool aof_switch_close(struct error *error);
 /* Turns the AOF on again, with the files that it had when it was turned off. Blocks. */
 bool aof_switch_resume(struct error *error);
 /* Turns the AOF off and on again if appendonly is yes, because the data set has been replaced.
- * Blocks. */
-bool aof_switch_restart(struct error *error);
+ * Blocks. A failure is logged. */
+void aof_switch_restart(void);
+/* Whether the AOF is off because it could not be restarted. */
+bool aof_switch_has_failed(void);
+/* In that case, starts a job that tries again, at most once per second. Does not block. */
+void aof_switch_retry_if_due(void);
 
 #endif

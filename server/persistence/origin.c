@@ -2,6 +2,7 @@
 
 #include "common/node_id.h"
 #include "common/number.h"
+#include "server/config/config.h"
 #include "server/snapshot/rdb_file.h"
 #include <fcntl.h>
 #include <unistd.h>
@@ -34,9 +35,11 @@ bool origin_read(const char *path, struct origin *origin)
     struct rdb_reader reader;
     struct rdb_record record = { 0 };
     rdb_reader_init(&reader,
-        &(struct rdb_reader_options){ .source = rdb_fd_source(&fd), .size = rdb_fd_size(fd) });
+        &(struct rdb_reader_options){ .source = rdb_fd_source(&fd),
+            .size = rdb_fd_size(fd),
+            .any_version = config_number(CONFIG_RDB_VERSION_CHECK) == CONFIG_ALL_VERSIONS });
     bool ok = rdb_read_header(&reader, NULL);
-    while (ok && rdb_read_record(&reader, &record, NULL) && record.kind == RDB_RECORD_AUX)
+    while (ok && (ok = rdb_read_record(&reader, &record, NULL)) && record.kind == RDB_RECORD_AUX)
         origin_take_field(origin, record.name, record.value);
     rdb_reader_free(&reader);
     close(fd);

@@ -170,7 +170,9 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
     if (condition_all() & CONDITION_LOADING)
         return;
     persistence_count_early_changes();
-    condition_set(CONDITION_AOF_FAILING, aof_errno(aof) != 0 || aof_lacks_data(aof));
+    condition_set(CONDITION_AOF_FAILING,
+        aof_errno(aof) != 0 || aof_lacks_data(aof) || aof_switch_has_failed());
+    aof_switch_retry_if_due();
     int64_t lag = aof_is_on(aof) ? aof_lag(aof) : 0;
     if (lag > BEHIND_BYTES && aof_errno(aof) != 0)
         aof_switch_renew_soon();
@@ -244,10 +246,10 @@ bool persistence_load(bool is_replica, struct error *error)
     bool ok = !uses_aof || data_set_read_aof(aof, &has_aof, error);
     if (ok && !has_aof)
         ok = persistence_load_dump(is_replica, &has_dump, error);
-    else if (ok)
-        rdb_copy_keep_newer_dump();
     if (!ok)
         persistence_log_recovery();
+    else if (has_aof)
+        ok = rdb_copy_keep_newer_dump(error);
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
     int64_t offset =
         data_set_count_keys() > 0 || !has_aof ? data_set_synced_offset() : data_set_aof_offset();
@@ -297,6 +299,7 @@ bool persistence_load_rdb(const char *path, struct error *error)
     data_set_set_synced_offset(-1);
     data_set_empty();
     bool ok = data_set_read_rdb(path, EXPIRED_KEPT, false, error);
+    rdb_save_note_load(ok);
     if (ok)
         atomic_store(&loaded_from, "primary");
     else
@@ -393,7 +396,8 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "aof_last_bgrewrite_status:%s\r\n", info.last_rewrite_ok ? "ok" : "err");
     buffer_printf(out, "aof_rewrites:%lld\r\naof_rewrites_consecutive_failures:%d\r\n",
         (long long)info.rewrites, info.rewrite_failures);
-    buffer_printf(out, "aof_last_write_status:%s\r\n", info.last_write_ok ? "ok" : "err");
+    buffer_printf(out, "aof_last_write_status:%s\r\n",
+        info.last_write_ok && !aof_switch_has_failed() ? "ok" : "err");
     if (condition_all() & CONDITION_LOADING)
         data_set_append_progress(out);
     if (!info.on)

@@ -138,10 +138,11 @@ static void rdb_copy_name_new(char name[RDB_COPY_NAME_MAX])
     rdb_copy_name(name, unix_ms);
 }
 
+/* -1: not known. */
 static off_t rdb_copy_file_size(const char *path)
 {
     struct stat status;
-    return stat(path, &status) == 0 ? status.st_size : 0;
+    return stat(path, &status) == 0 ? status.st_size : -1;
 }
 
 static size_t rdb_copy_find_largest(const glob_t *files)
@@ -163,7 +164,7 @@ static void rdb_copy_remove_old(const char *newest)
     for (size_t i = copies.gl_pathc; i-- > 1;) {
         const char *name = copies.gl_pathv[i];
         off_t size = rdb_copy_file_size(name);
-        if (i + NEWEST_COPIES >= copies.gl_pathc || i == largest || size / 2 > newer ||
+        if (i + NEWEST_COPIES >= copies.gl_pathc || i == largest || size < 0 || size / 2 > newer ||
             strcmp(name, newest) == 0)
             newer = size > newer ? size : newer;
         else if (unlink(name) == 0)
@@ -323,24 +324,26 @@ static void rdb_copy_report_kept(const char *name)
 /* The append-only file is outdated if it was disabled for a while or shortened by a repair, or if
  * the node has crashed before the first rewrite after a full sync had ended. The next save would
  * then overwrite an RDB file that may be the only one with the data. */
-void rdb_copy_keep_newer_dump(void)
+bool rdb_copy_keep_newer_dump(struct error *error)
 {
     char *path = config_text(CONFIG_DBFILENAME), name[RDB_COPY_NAME_MAX];
     struct stat status = { .st_mtim.tv_sec = clock_unix_ms() / 1000 };
     const char *reason = rdb_copy_find_reason(path, &status);
-    if (reason) {
-        bool is_kept = rdb_copy_link(path, &status, name);
+    bool ok = !reason || rdb_copy_link(path, &status, name);
+    if (!ok) {
+        error_set(error,
+            "the append-only file may be outdated: %s %s. The next save would overwrite that file, "
+            "and it cannot be kept as %s: %s. Move it to a safe place, and start slotd again",
+            path, reason, name, strerror(errno));
+    } else if (reason) {
         log_write(LOG_WARNING,
-            "The append-only file was loaded, but may be outdated: %s %s. %s %s. To recover "
-            "missing keys from the RDB file, run slotctl restore FILE --missing; this also brings "
-            "back deleted keys. To restore the values of existing keys, too, use --replace "
-            "instead, which overwrites later changes",
-            path, reason,
-            is_kept ? "That file was kept as"
-                    : "Back it up before the next save overwrites it. slotd failed to create",
-            name);
-        if (is_kept)
-            rdb_copy_report_kept(name);
+            "The append-only file was loaded, but may be outdated: %s %s. That file was kept as "
+            "%s. To recover missing keys from the RDB file, run slotctl restore FILE --missing; "
+            "this also brings back deleted keys. To restore the values of existing keys, too, use "
+            "--replace instead, which overwrites later changes",
+            path, reason, name);
+        rdb_copy_report_kept(name);
     }
     free(path);
+    return ok;
 }

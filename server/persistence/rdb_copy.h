@@ -15,8 +15,8 @@ bool rdb_copy_save(
  * failed. */
 bool rdb_copy_adopt(const char *path, char name[RDB_COPY_NAME_MAX]);
 /* After the append-only file has been loaded: keeps the node's RDB file as a copy if it may have
- * writes that are missing, and logs that. */
-void rdb_copy_keep_newer_dump(void);
+ * writes that are missing, and logs that. Fails if the copy can't be made. */
+bool rdb_copy_keep_newer_dump(struct error *error);
 /* Deletes the temporary files of copies that a crash has interrupted. */
 void rdb_copy_remove_rests(void);
 

@@ -18,6 +18,7 @@
 #include "common/number.h"
 #include "common/words.h"
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 enum { RETRY_SECONDS = 5 /* after a save that failed */ };
@@ -349,9 +350,24 @@ static bool rdb_save_is_due(int64_t now, bool is_outdated)
     return due;
 }
 
+/* Set by the thread that loads a snapshot; any thread clears it after a promotion. */
+static atomic_bool has_failed_load;
+
+void rdb_save_note_load(bool has_succeeded)
+{
+    atomic_store(&has_failed_load, !has_succeeded);
+}
+
+static bool rdb_save_is_suspended(void)
+{
+    if (!(condition_all() & CONDITION_REPLICA))
+        atomic_store(&has_failed_load, false);
+    return atomic_load(&has_failed_load);
+}
+
 void rdb_save_if_due(int64_t now, bool is_outdated)
 {
-    if (!rdb_save_is_due(now, is_outdated))
+    if (rdb_save_is_suspended() || !rdb_save_is_due(now, is_outdated))
         return;
     log_write(LOG_NOTICE, condition_all() & CONDITION_RDB_FAILING
                               ? "The last save failed. Trying again..."
@@ -387,7 +403,8 @@ bool rdb_save_was_cancelled(void)
 
 bool rdb_save_begin_last(bool save, rdb_save_done_fn *done, void *context)
 {
-    if (condition_all() & CONDITION_LOADING || (!save && !config_text_is_set(CONFIG_SAVE)))
+    if (condition_all() & CONDITION_LOADING ||
+        (!save && (!config_text_is_set(CONFIG_SAVE) || rdb_save_is_suspended())))
         return false;
     rdb_save_cancel("the server is shutting down"); /* a running save has older data */
     return rdb_save_begin(true, done, context, NULL);

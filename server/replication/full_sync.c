@@ -223,8 +223,7 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     journal_restart(journal, position->id, position->offset);
     data_set_set_contact_ms(0);
     role_set_synced(generation, position->offset); /* the append-only file says so, too */
-    if (!aof_switch_restart(error))
-        log_write(LOG_WARNING, "Cannot restart the append-only file: %s", error->text);
+    aof_switch_restart();
     return true;
 }
 
@@ -281,8 +280,8 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
     struct origin origin;
     if (access(unloaded_path, F_OK) != 0)
         return;
-    origin_read(unloaded_path, &origin);
-    bool is_needed = strcmp(origin.id, position->id) != 0 || origin.offset > position->offset;
+    bool is_needed = !origin_read(unloaded_path, &origin) || strcmp(origin.id, position->id) != 0 ||
+                     origin.offset > position->offset;
     if (is_needed && !rdb_copy_adopt(unloaded_path, name))
         return;
     if (is_needed)
@@ -326,7 +325,10 @@ static enum full_sync_result full_sync_prepare(
     /* A replica without keys has nothing to lose, so it doesn't read the file twice. */
     if (!data_set_check_rdb(path, data_set_count_keys() > 0, &keys, error))
         return FULL_SYNC_UNREADABLE;
-    origin_read(path, &origin);
+    if (!origin_read(path, &origin)) {
+        error_set(error, "cannot read the auxiliary fields of %s", path);
+        return FULL_SYNC_UNREADABLE;
+    }
     *database = origin.database;
     if (guard.refuses_empty && keys == 0 && origin.is_from_slotd)
         return FULL_SYNC_EMPTY;
@@ -376,7 +378,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     if (result == FULL_SYNC_DONE || lacks_space)
         full_sync_retire_unloaded(position);
     if (result == FULL_SYNC_DONE) {
-        if (access(unloaded_path, F_OK) != 0 && rename(path, unloaded_path) == 0)
+        if (access(unloaded_path, F_OK) != 0 && errno == ENOENT && rename(path, unloaded_path) == 0)
             path = unloaded_path;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);

@@ -66,9 +66,8 @@ static void role_set_target(const struct primary_target *next)
 /* In a background thread: a full sync that failed has left the append-only file switched off. */
 static void role_start_aof(void *arg)
 {
-    struct error error;
-    if (!aof_is_on(persistence_aof()) && !aof_switch_restart(&error))
-        log_write(LOG_WARNING, "%s", error.text);
+    if (!aof_is_on(persistence_aof()))
+        aof_switch_restart();
 }
 
 static void role_after_change(const struct primary_target *now, bool was_replica)

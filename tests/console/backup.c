@@ -5,7 +5,6 @@
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
-#include <errno.h>
 #include <signal.h>
 #include <sys/wait.h>
 
@@ -482,7 +481,7 @@ Test(console_backup, fails_if_an_early_sync_fails, CASE_TEST)
 {
     struct node *node = node_start_owner("rdbcompression no\n");
     node_expect(node, "*", "SETRANGE key 34000000 x");
-    bad_host_begin((struct bad_host){ .fsync_errno = EIO });
+    bad_host_begin((struct bad_host){ .failing = "fdatasync *" });
     int code = slotctl("-p %d --yes backup %s", node_port(node), scratch_path("backup"));
     bad_host_end();
     cr_expect(code == 1 && slotctl_printed(".rdb: Input/output error"), "%s", slotctl_output);

@@ -7,7 +7,14 @@
 
 /* What is wrong with a host, as tests/tool/bad_host.c reads it. */
 struct bad_host {
-    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s, fsync_errno;
+    int64_t clock_ahead_s;  /* added to the clock */
+    int64_t fsync_ms;       /* that each fsync takes longer */
+    int64_t resident_pages; /* of the server; 0: as many as there are */
+    int64_t bus_is_cut;     /* no connection to a cluster bus works */
+    int64_t lookup_s;       /* until a name is not found */
+    /* Calls fail with EIO if "FUNCTION FILE" matches this pattern, except for the first few. */
+    char failing[64];
+    int64_t successes;
 };
 
 /* Servers started between bad_host_begin and bad_host_end run on this host. The host may change

@@ -1,28 +1,26 @@
 /* A library that is loaded into a server with LD_PRELOAD, and makes its host a bad one: the clock
  * is wrong, or the disk is slow, or it swaps, or it reaches no cluster bus or no name server. The
- * file that $BAD_HOST names has these numbers of 8 bytes, and may change at any time: seconds that
- * are added to the clock; milliseconds that each fsync takes longer; how many pages of the server
- * are in memory, 0: as many as there are; 1 if no connection to a bus works; and seconds until a
- * name is not found. */
+ * file that $BAD_HOST names contains a struct bad_host, and may change at any time. */
+#include "tests/support/bad_host.h"
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <netdb.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
-
-struct bad_host {
-    int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s, fsync_errno;
-};
 
 static const volatile struct bad_host *bad_host = &(const struct bad_host){ 0 };
 
@@ -60,14 +58,54 @@ time_t time(time_t *copy)
     return now.tv_sec;
 }
 
+static bool bad_host_fails(const char *function, const char *file)
+{
+    static _Atomic int64_t matches;
+    char call[512];
+    if (bad_host->failing[0] == '\0')
+        return false;
+    snprintf(call, sizeof call, "%s %s", function, file);
+    if (fnmatch((const char *)bad_host->failing, call, 0) != 0 || matches++ < bad_host->successes)
+        return false;
+    errno = EIO;
+    return true;
+}
+
 int fdatasync(int fd)
 {
     usleep((useconds_t)bad_host->fsync_ms * 1000);
-    if (bad_host->fsync_errno != 0) {
-        errno = (int)bad_host->fsync_errno;
-        return -1;
-    }
-    return (int)syscall(SYS_fdatasync, fd);
+    return bad_host_fails("fdatasync", "") ? -1 : (int)syscall(SYS_fdatasync, fd);
+}
+
+int access(const char *path, int mode)
+{
+    return bad_host_fails("access", path) ? -1 : faccessat(AT_FDCWD, path, mode, 0);
+}
+
+int fstatat(int at, const char *restrict path, struct stat *restrict status, int flags)
+{
+    return bad_host_fails("stat", path) ? -1
+                                        : (int)syscall(SYS_newfstatat, at, path, status, flags);
+}
+
+int lstat(const char *restrict path, struct stat *restrict status)
+{
+    return fstatat(AT_FDCWD, path, status, AT_SYMLINK_NOFOLLOW);
+}
+
+struct dirent *readdir(DIR *folder)
+{
+    return bad_host_fails("readdir", "") ? NULL : (struct dirent *)readdir64(folder);
+}
+
+int open(const char *path, int flags, ...)
+{
+    va_list args;
+    va_start(args, flags);
+    mode_t mode = flags & (O_CREAT | __O_TMPFILE) ? va_arg(args, mode_t) : 0;
+    va_end(args);
+    return bad_host_fails("open", path) ? -1
+                                        : (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
 }
 
 /* A file in place of one of /proc that tells how much of the process is in memory; -1: it is none
