@@ -366,13 +366,20 @@ bool recovery_has_diverged(const struct model *model, int primary, int a, int b)
            !recovery_continues(second, first);
 }
 
+bool recovery_reports_lost_writes(const struct model_figures *replica)
+{
+    return strstr(replica->link_failure, "the primary has restarted without writes") != NULL;
+}
+
 /* Whether replica `b` has copied the node that has the address of its primary now, while `a` still
  * has the primary's data. */
 static bool recovery_is_original(const struct model *model, int primary, int a, int b)
 {
     const struct model_node *first = model->nodes[a], *second = model->nodes[b];
     return model->nodes[primary]->address.port == 0 && second->figures.link_up &&
-           !first->figures.link_up && first->figures.keys >= second->figures.keys &&
+           !first->figures.link_up &&
+           (first->figures.keys >= second->figures.keys ||
+               recovery_reports_lost_writes(&first->figures)) &&
            recovery_has_diverged(model, primary, a, b) &&
            recovery_copy_of(model, model->nodes[primary], first) == RECOVERY_FULL_COPY;
 }

@@ -222,4 +222,7 @@ unsigned recovery_list_lost(const struct model *model, int primary, int lost[MOD
 /* Whether the replica still follows the replication history that the node was last seen with. */
 bool recovery_has_followed(const struct model_node *node, const struct model_node *replica);
 
+/* Whether a replica of slotd refuses to sync because its primary's data is older than its own. */
+bool recovery_reports_lost_writes(const struct model_figures *replica);
+
 #endif

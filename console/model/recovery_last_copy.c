@@ -103,7 +103,7 @@ static bool recovery_has_gone_back(
         (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
-    return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
+    return recovery_reports_lost_writes(replica) ||
            recovery_count_beyond_aof(primary_node, replica->replid, replica->offset) > 0 ||
            (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
 }

@@ -5,6 +5,7 @@
  * What the cluster has is read from the view of a member: in the model, the slots that the node has
  * taken may count as its own. */
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
@@ -141,12 +142,12 @@ int plan_rejoin_find_lost_replica(const struct model *model, const struct node_i
 static void plan_rejoin_note_removals(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
-    if (rejoin->accepts_loss &&
-        plan_rejoin_find_lost_replica(model, &model->nodes[rejoin->old]->id) != MODEL_NOBODY)
+    if (plan_rejoin_find_lost_replica(model, &model->nodes[rejoin->old]->id) != MODEL_NOBODY)
         plan_note(rejoin->plan,
-            "replicas of %s that don't answer are removed from the cluster, so that they can't be "
-            "elected later",
-            finding_node_name(model, rejoin->old).text);
+            "replicas of %s that don't answer %s, so that they can't be elected later",
+            finding_node_name(model, rejoin->old).text,
+            rejoin->accepts_loss ? "are removed from the cluster"
+                                 : "must be back or removed before the node can join");
 }
 
 static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
@@ -296,33 +297,43 @@ static bool plan_rejoin_refuse_loss(const struct rejoin *rejoin, const struct re
 }
 
 static bool plan_rejoin_refuse_lost_replica(
-    const struct rejoin *rejoin, int replica, bool may_have_other_files)
+    const struct rejoin *rejoin, int replica, bool lacks_keys)
 {
     struct finding_text name = finding_node_name(rejoin->model, rejoin->node);
     return error_set(rejoin->error,
-        "replica %s doesn't answer, and may have newer keys than %s. Back up its files, and stop "
-        "%s so that the replica can't sync from it. Then bring the replica back, and follow the "
-        "advice of slotctl check. If it is gone, or has lost its nodes.conf too, copy what is left "
-        "of its files, %sand repeat this command with --accept-loss",
-        finding_node_name(rejoin->model, replica).text, name.text, name.text,
-        may_have_other_files ? "make sure that the primary's old files are gone, " : "");
+        "replica %s doesn't answer, and may have newer keys than %s. First copy the files of both. "
+        "%s, repeat this command with --accept-loss. Otherwise, stop the node so that the replica "
+        "can't sync from it, bring the replica back, and promote it with slotctl failover. Only "
+        "then start the node and repeat this command, even if slotctl check offers a restart",
+        finding_node_name(rejoin->model, replica).text, name.text,
+        lacks_keys ? "If neither the replica nor the primary's old files can be recovered"
+                   : "If the replica is gone, has lost its nodes.conf, or failed before the node's "
+                     "data was last saved");
 }
 
+/* Nothing shows which is newer: the node's files may be complete or old, and the replica that
+ * hasn't copied them may have been lagging. */
 static bool plan_rejoin_refuse_diverged(
     const struct rejoin *rejoin, const struct recovery *recovery)
 {
     const struct model *model = rejoin->model;
-    struct format keys, others;
-    struct finding_text name = finding_node_name(model, recovery->replica);
+    int replicas[] = { recovery->replica, model_find_id(model, &recovery->diverged->id) };
+    struct finding_text texts[2];
+    for (int i = 0; i < 2; i++) {
+        const struct model_figures *own = &model->nodes[replicas[i]]->figures;
+        struct format keys;
+        text_print(texts[i].text, sizeof texts[i].text, "%s (%s%s)",
+            finding_node_name(model, replicas[i]).text, format_keys(&keys, own->keys),
+            strcmp(own->replid, model->nodes[rejoin->node]->figures.replid) == 0
+                ? ", copied from the restarted node"
+                : "");
+    }
     return error_set(rejoin->error,
-        "the replicas %s (%s) and %s (%s) have different replication histories, so each may have "
-        "writes that the other lacks. One may have copied the restarted node. Run SAVE on both, "
-        "and copy their RDB files. To keep the keys of the first, run slotctl failover %s %s "
-        "--accept-loss, and then repeat this command",
-        name.text, format_keys(&keys, model->nodes[recovery->replica]->figures.keys),
-        finding_node_name(model, model_find_id(model, &recovery->diverged->id)).text,
-        format_keys(&others, recovery->diverged->figures.keys), name.text,
-        recovery->can_be_elected ? "--force" : "--takeover");
+        "the replicas %s and %s have different replication histories, and either may be newer. Run "
+        "SAVE on both, and copy their RDB files. Prefer a copy of the restarted node only if that "
+        "node has loaded its latest append-only file. Promote the one to keep with slotctl "
+        "failover REPLICA %s --accept-loss, and then repeat this command",
+        texts[0].text, texts[1].text, recovery->can_be_elected ? "--force" : "--takeover");
 }
 
 /* Whether the node has at least as many keys as an outdated replica, and offsets don't show that

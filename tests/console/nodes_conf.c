@@ -220,17 +220,22 @@ Test(console_nodes_conf, a_replica_that_has_copied_the_new_node_is_not_preferred
     struct node *primary = cluster->nodes[0], *copier = cluster->nodes[2],
                 *keeper = cluster->nodes[3];
     int port = node_port(cluster->nodes[1]);
-    node_expect(primary, "OK", "SET b old");
+    node_expect(primary, "OK", "MSET b old {b}deleted old");
     save(primary);
+    node_expect(primary, "1", "DEL {b}deleted");
     node_expect(primary, "OK", "SET b new");
     wait_until(FINDING_LIMIT_MS, node_in_sync(copier, primary) && node_in_sync(keeper, primary));
     const char *id = restart_without_nodes_conf(primary);
     wait_until(FINDING_LIMIT_MS, node_in_sync(copier, primary));
     cr_assert_eq(
         add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
-    const char *advice = scratch_printf("failover %d --takeover --accept-loss", node_port(keeper));
-    cr_assert(slotctl_printed(advice), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes %s", port, advice), 0, "%s", slotctl_output);
+    cr_assert(
+        slotctl_printed(scratch_printf("%d (1 key) and %d (2 keys, copied from the restarted node)",
+            node_port(keeper), node_port(copier))),
+        "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --takeover --accept-loss", port, node_port(keeper)), 0,
+        "%s", slotctl_output);
     wait_until(FINDING_LIMIT_MS, strcmp(node_text(keeper, "GET b"), "new") == 0);
 }
 
