@@ -315,6 +315,14 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
     return plan_failover_make(model, node, mode, least, true, plan, error);
 }
 
+/* Advice that doesn't fit is left out as a whole. Returns false. */
+static bool plan_failover_ask_consent(struct error *error, const char *loss, const char *advice)
+{
+    static const char option[] = ". To proceed anyway, add --accept-loss";
+    bool fits = strlen(loss) + strlen(": ") + strlen(advice) + sizeof option <= sizeof error->text;
+    return error_set(error, "%s: %s%s", loss, fits ? advice : "see slotctl check first", option);
+}
+
 bool plan_failover_check_consent(
     const struct model *model, const struct plan *plan, struct error *error)
 {
@@ -324,8 +332,7 @@ bool plan_failover_check_consent(
         primary = plan_primary_of(model, replica);
     struct recovery recovery = recovery_find(model, primary, replica);
     return !recovery.needs_consent ||
-           error_set(error, "%s: %s. To proceed anyway, add --accept-loss",
-               recovery_describe_loss(model, primary, &recovery).text,
+           plan_failover_ask_consent(error, recovery_describe_loss(model, primary, &recovery).text,
                model_node_is_lost(model->nodes[primary]) &&
                        !finding_has_figures(model->nodes[primary])
                    ? recovery_describe_alternative(model, primary, &recovery).text
