@@ -305,7 +305,8 @@ static void shutdown_save_ended(void *number, const struct error *error)
 static bool shutdown_is_aof_incomplete(void)
 {
     const struct aof *aof = persistence_aof();
-    return config_is(CONFIG_APPENDONLY) && aof_is_on(aof) && aof_synced_offset(aof) < 0;
+    return config_is(CONFIG_APPENDONLY) &&
+           (aof_is_on(aof) ? aof_synced_offset(aof) < 0 : aof_lacks_data(aof));
 }
 
 static bool shutdown_is_aof_failing(const struct shutdown *now)

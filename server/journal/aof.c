@@ -316,9 +316,16 @@ int aof_errno(const struct aof *aof)
     return atomic_load_explicit(&aof->error, memory_order_relaxed);
 }
 
+void aof_set_restart_failed(struct aof *aof, bool has_failed)
+{
+    atomic_store(&aof->restart_failed, has_failed);
+}
+
 bool aof_lacks_data(const struct aof *aof)
 {
-    if (!aof_is_on(aof) || !atomic_load(&aof->first_rewrite))
+    if (!aof_is_on(aof))
+        return atomic_load(&aof->restart_failed);
+    if (!atomic_load(&aof->first_rewrite))
         return false;
     pthread_mutex_t *mutex = (pthread_mutex_t *)&aof->mutex;
     pthread_mutex_lock(mutex);

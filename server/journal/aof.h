@@ -143,6 +143,8 @@ int aof_errno(const struct aof *aof);
  * failed. A kill would undo all writes since then, so clients must not write until it has
  * succeeded. */
 bool aof_lacks_data(const struct aof *aof);
+/* Records whether the AOF is off although it should be on. It then lacks data, too. */
+void aof_set_restart_failed(struct aof *aof, bool has_failed);
 /* For how long, in ms, the file has not accepted a write (under appendfsync always: has not fsynced
  * it), or has failed. 0: all is well. One thread must call this several times per second. */
 int64_t aof_waiting_ms(struct aof *aof);

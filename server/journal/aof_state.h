@@ -27,6 +27,7 @@ struct aof {
     _Atomic bool on;
     _Atomic bool has_positions; /* an increment has a line "#REPL:", so all later ones need it */
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */
+    atomic_bool restart_failed; /* written by the thread that turns it on or off */
     /* How often the file may have lost bytes that memory does not hold any more, and how often that
      * had happened when the last rewrite began. */
     _Atomic int possible_losses, repaired_losses;

@@ -19,7 +19,7 @@ static struct journal *journal;
 /* Held while the AOF is being turned on or off. */
 static pthread_mutex_t switch_mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool closed; /* it stays off; guarded by switch_mutex */
-/* When to retry a restart that has failed (monotonic); 0: none has. Written under switch_mutex. */
+/* When to retry a restart that has failed (monotonic). Written under switch_mutex. */
 static _Atomic int64_t retry_ms;
 
 /* switch_mutex is held. */
@@ -78,7 +78,7 @@ bool aof_switch_on(struct error *error)
 /* switch_mutex is held. */
 static bool aof_switch_stop(struct error *error)
 {
-    atomic_store(&retry_ms, 0);
+    aof_set_restart_failed(aof, false);
     return !aof_is_on(aof) || aof_stop(aof, AOF_STOP_MS, error);
 }
 
@@ -116,14 +116,16 @@ static void aof_switch_start_again(void)
     if (fails && !aof_switch_has_failed())
         log_write(LOG_WARNING, "Cannot restart the append-only file: %s. Retrying once per second",
             error.text);
-    atomic_store(&retry_ms, fails ? clock_monotonic_ms() + RETRY_MS : 0);
+    atomic_store(&retry_ms, clock_monotonic_ms() + RETRY_MS);
+    aof_set_restart_failed(aof, fails);
 }
 
 void aof_switch_restart(void)
 {
     pthread_mutex_lock(&switch_mutex);
     if (config_is(CONFIG_APPENDONLY)) {
-        aof_switch_stop(NULL);
+        if (aof_is_on(aof)) /* otherwise an earlier failure must remain visible */
+            aof_switch_stop(NULL);
         aof_switch_start_again();
     }
     pthread_mutex_unlock(&switch_mutex);
@@ -131,7 +133,7 @@ void aof_switch_restart(void)
 
 bool aof_switch_has_failed(void)
 {
-    return atomic_load(&retry_ms) != 0;
+    return !aof_is_on(aof) && aof_lacks_data(aof);
 }
 
 /* ---- In the background ---- */

@@ -116,6 +116,9 @@ bool persistence_rewrite_aof(bool *scheduled, struct error *error)
 {
     struct snapshot_progress progress = snapshotter_progress(snapshotter);
     *scheduled = progress.running;
+    if (rdb_save_is_suspended())
+        return error_set(error, "this replica is empty because it could not load its primary's "
+                                "snapshot, and a rewrite would delete its previous data");
     /* With `appendonly no` it is on only until the rewrite ends (persistence_rewrite_done). */
     return (aof_is_on(aof) || aof_switch_on(error)) && persistence_begin_rewrite(error);
 }
@@ -170,8 +173,7 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
     if (condition_all() & CONDITION_LOADING)
         return;
     persistence_count_early_changes();
-    condition_set(CONDITION_AOF_FAILING,
-        aof_errno(aof) != 0 || aof_lacks_data(aof) || aof_switch_has_failed());
+    condition_set(CONDITION_AOF_FAILING, aof_errno(aof) != 0 || aof_lacks_data(aof));
     aof_switch_retry_if_due();
     int64_t lag = aof_is_on(aof) ? aof_lag(aof) : 0;
     if (lag > BEHIND_BYTES && aof_errno(aof) != 0)

@@ -358,7 +358,7 @@ void rdb_save_note_load(bool has_succeeded)
     atomic_store(&has_failed_load, !has_succeeded);
 }
 
-static bool rdb_save_is_suspended(void)
+bool rdb_save_is_suspended(void)
 {
     if (!(condition_all() & CONDITION_REPLICA))
         atomic_store(&has_failed_load, false);

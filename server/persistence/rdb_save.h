@@ -54,6 +54,7 @@ bool rdb_save_was_cancelled(void); /* the last one; for `done` */
 /* Call this after loading the snapshot of a primary. If that has failed, save points don't apply
  * while the node is a replica, so that its RDB file keeps the previous data. */
 void rdb_save_note_load(bool has_succeeded);
+bool rdb_save_is_suspended(void); /* for that reason */
 /* At shutdown: cancels all snapshots, and begins a save if save points are configured, or with
  * `save`. False: there is nothing to save, and done will not be called. */
 bool rdb_save_begin_last(bool save, rdb_save_done_fn *done, void *context);

@@ -74,6 +74,8 @@ Test(io_errors, do_not_leave_the_aof_off_after_a_full_sync)
     bad_host_change((struct bad_host){ .failing = "open ." });
     replicate(node);
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "err"));
+    node_expect(node, "OK", "REPLICAOF NO ONE");
+    cr_expect_not_null(strstr(node_text(node, "SHUTDOWN"), "Errors trying to SHUTDOWN"));
     bad_host_change((struct bad_host){ 0 });
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "ok"));
     node_wait_aof_rewrite(node);
@@ -92,6 +94,8 @@ Test(io_errors, in_a_snapshot_leave_the_previous_file_in_place)
         replicate(node);
         wait_until(LIMIT_MS,
             node_log_has(node, successes == 1 ? "keeps its old data" : "has no data now"));
+        if (successes == 2)
+            cr_expect_not_null(strstr(node_text(node, "BGREWRITEAOF"), "ERR"));
         node_stop(node);
         node_restart(node);
         node_expect(node, "value", "GET old");
