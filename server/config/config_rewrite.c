@@ -8,8 +8,8 @@
 #include "server/config/config_users.h"
 
 #include "common/memory.h"
+#include "common/path.h"
 #include "common/words.h"
-#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -144,7 +144,7 @@ bool config_rewrite(bool defaults, struct error *error)
     struct buffer old = { 0 }, new = { 0 };
     struct survey survey = { 0 };
     config_change_lock();
-    bool done = (access(path, F_OK) != 0 && errno == ENOENT) || config_file_read(path, &old, error);
+    bool done = path_is_missing(path) || config_file_read(path, &old, error);
     if (done) {
         survey.has_users = config_users_write(&survey.users);
         config_survey_lines(buffer_bytes(&old), &survey);

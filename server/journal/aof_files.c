@@ -3,6 +3,7 @@
  * are deleted after that. */
 #include "server/journal/aof_files.h"
 #include "common/memory.h"
+#include "common/path.h"
 #include "server/sys/clock.h"
 #include <dirent.h>
 #include <errno.h>
@@ -409,18 +410,14 @@ static bool aof_files_check_listing(const struct aof_files *files, struct error 
     int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
     bool good = true;
-    while (good && folder != NULL) {
-        errno = 0;
-        const struct dirent *entry = readdir(folder);
-        if (entry == NULL)
-            break;
+    int failure = folder == NULL ? errno : 0;
+    for (const struct dirent *entry; good && folder && (entry = path_next_entry(folder, &failure));)
         if (aof_files_is_part(files, entry->d_name) && aof_files_size(files, entry->d_name) < 0 &&
             errno != ENOENT)
             good = aof_files_error(files, entry->d_name, "cannot read the size of the file", error);
-    }
-    if (good && errno != 0)
+    if (failure != 0)
         good = error_set(error, "cannot list the directory %s/%s: %s", files->dir, files->dirname,
-            strerror(errno));
+            strerror(failure));
     if (folder != NULL)
         closedir(folder);
     else if (fd >= 0)

@@ -24,6 +24,7 @@
 #include "server/sys/periodic.h"
 
 #include "common/memory.h"
+#include "common/path.h"
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -207,7 +208,7 @@ static void persistence_remove_rests(void)
 static bool persistence_load_dump(bool is_replica, bool *found, struct error *error)
 {
     char *path = config_text(CONFIG_DBFILENAME);
-    *found = access(path, F_OK) == 0 || errno != ENOENT;
+    *found = !path_is_missing(path);
     bool ok = !*found ||
               data_set_read_rdb(path, is_replica ? EXPIRED_KEPT : EXPIRED_DELETED, false, error);
     if (!ok)
@@ -219,7 +220,7 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
 static bool persistence_has_dump(void)
 {
     char *path = config_text(CONFIG_DBFILENAME);
-    bool exists = access(path, F_OK) == 0;
+    bool exists = !path_is_missing(path);
     free(path);
     return exists;
 }

@@ -6,6 +6,7 @@
 #include "server/replication/full_sync.h"
 
 #include "common/number.h"
+#include "common/path.h"
 #include "common/rdb_read.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
@@ -378,7 +379,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     if (result == FULL_SYNC_DONE || lacks_space)
         full_sync_retire_unloaded(position);
     if (result == FULL_SYNC_DONE) {
-        if (access(unloaded_path, F_OK) != 0 && errno == ENOENT && rename(path, unloaded_path) == 0)
+        if (path_is_missing(unloaded_path) && rename(path, unloaded_path) == 0)
             path = unloaded_path;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);

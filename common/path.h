@@ -1,0 +1,14 @@
+/* Tells files that are missing from files that can't be examined. */
+#ifndef COMMON_PATH_H
+#define COMMON_PATH_H
+
+#include <dirent.h>
+#include <stdbool.h>
+
+/* Whether it is certain that there is no such file. After other errors, it may exist. */
+bool path_is_missing(const char *path);
+/* Like readdir. After a failure, it returns NULL and sets *failure to errno; otherwise *failure
+ * is unchanged. */
+const struct dirent *path_next_entry(DIR *directory, int *failure);
+
+#endif
