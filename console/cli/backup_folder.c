@@ -1,6 +1,7 @@
 #include "console/cli/backup_folder.h"
 
 #include "common/memory.h"
+#include "common/path.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -45,7 +46,8 @@ bool backup_folder_check(const char *path, struct error *error)
         return backup_folder_check_parent(path, error);
     if (folder == NULL)
         return error_set(error, "%s can't be used: %s", path, strerror(errno));
-    while ((entry = readdir(folder)) != NULL) {
+    int failure = 0;
+    while ((entry = path_next_entry(folder, &failure)) != NULL) {
         const char *name = entry->d_name;
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
             strncmp(name, BACKUP_SET_ASIDE, strlen(BACKUP_SET_ASIDE)) == 0)
@@ -56,6 +58,8 @@ bool backup_folder_check(const char *path, struct error *error)
         others |= !backup_folder_is_ours(name);
     }
     closedir(folder);
+    if (failure != 0)
+        return error_set(error, "%s can't be used: %s", path, strerror(failure));
     if (complete)
         return error_set(error, "%s already has a backup, which is never overwritten", path);
     if (others || (any && !marked))
@@ -167,9 +171,9 @@ bool backup_folder_set_aside(struct backup_folder *folder)
 {
     DIR *files = opendir(folder->path);
     const struct dirent *entry;
-    int aside = -1;
+    int aside = -1, failure = 0;
     bool ok = files != NULL;
-    while (ok && (entry = readdir(files)) != NULL) {
+    while (ok && (entry = path_next_entry(files, &failure)) != NULL) {
         if (!backup_folder_is_ours(entry->d_name) || strstr(entry->d_name, ".part") != NULL)
             continue;
         if (aside < 0)
@@ -182,6 +186,7 @@ bool backup_folder_set_aside(struct backup_folder *folder)
         fsync(aside);
         close(aside);
     }
+    ok &= failure == 0;
     if (!ok && folder->mark >= 0)
         backup_folder_remove_marker(folder);
     return aside >= 0 || !ok;

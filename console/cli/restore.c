@@ -15,6 +15,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/operation/operation_file.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -418,9 +419,11 @@ static int restore_check_options(struct cli *cli, const struct cli_arguments *ar
 
 static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
 {
+    char *path = realpath(arguments->words[0], NULL); /* identifies an interrupted restore */
+    if (path == NULL && errno != ENOENT && errno != ENAMETOOLONG)
+        return cli_fail(cli, CLI_PROBLEM, "%s: %s", arguments->words[0], strerror(errno));
     struct restore *restore = memory_alloc_zeroed(1, sizeof *restore);
     const char *match = arguments->values[RESTORE_MATCH];
-    char *path = realpath(arguments->words[0], NULL);
     struct error error;
     int code = CLI_DONE;
     restore->cli = restore->room.cli = cli;

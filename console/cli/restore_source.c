@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "common/node_id.h"
 #include "common/number.h"
+#include "common/path.h"
 #include "console/cli/backup_folder.h"
 #include <dirent.h>
 #include <errno.h>
@@ -45,7 +46,7 @@ static bool restore_source_read_json(
     json_error_t wrong;
     *json = NULL;
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    if (access(path, F_OK) != 0)
+    if (path_is_missing(path))
         return true;
     *json = json_load_file(path, 0, &wrong);
     return *json != NULL || error_set(error, "%s, line %d: %s", path, wrong.line, wrong.text);
@@ -103,22 +104,25 @@ static bool restore_source_has_suffix(const char *name, const char *suffix)
     return dot != NULL && dot != name && strcmp(dot, suffix) == 0;
 }
 
-/* Whether the directory has an append-only file, at most `depth` directories further down. */
-static bool restore_source_has_aof(int parent, const char *name, int depth)
+/* Whether the directory has an append-only file, at most `depth` directories further down.
+ * Sets *failure to errno if it can't tell. */
+static bool restore_source_has_aof(int parent, const char *name, int depth, int *failure)
 {
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
     const struct dirent *entry;
     bool found = false;
     if (folder == NULL) {
+        if (errno != ENOENT && errno != ENOTDIR && strcmp(name, "lost+found") != 0)
+            *failure = errno;
         if (fd >= 0)
             close(fd);
         return false;
     }
-    while (!found && (entry = readdir(folder)) != NULL)
+    while (!found && (entry = path_next_entry(folder, failure)) != NULL)
         found = restore_source_has_suffix(entry->d_name, ".aof") ||
                 (depth > 0 && entry->d_name[0] != '.' &&
-                    restore_source_has_aof(fd, entry->d_name, depth - 1));
+                    restore_source_has_aof(fd, entry->d_name, depth - 1, failure));
     closedir(folder);
     return found;
 }
@@ -130,16 +134,22 @@ static bool restore_source_list(
     const struct dirent *entry;
     if (folder == NULL)
         return error_set(error, "%s can't be read: %s", path, strerror(errno));
-    while ((entry = readdir(folder)) != NULL && source->count < FILES_MAX)
+    int failure = 0;
+    while ((entry = path_next_entry(folder, &failure)) != NULL && source->count < FILES_MAX)
         if (restore_source_has_suffix(entry->d_name, ".rdb"))
             restore_source_add(source, path, entry->d_name);
     closedir(folder);
     /* An RDB file beside an append-only file may be outdated, or only its base. */
-    if (restore_source_has_aof(AT_FDCWD, path, 1))
+    if (restore_source_has_aof(AT_FDCWD, path, 1, &failure))
         return error_set(error,
             "the directory contains an append-only file, so its RDB files may lack later "
             "writes. %s",
             restore_source_aof_advice);
+    if (failure != 0)
+        return error_set(error,
+            "%s or one of its subdirectories can't be read (%s), so files could be overlooked; its "
+            "RDB files can be restored one by one",
+            path, strerror(failure));
     if (source->count == 0)
         return error_set(error, "%s has no RDB file (*.rdb)", path);
     qsort(source->files, source->count, sizeof *source->files, restore_source_compare);
@@ -224,7 +234,7 @@ static bool restore_source_read_folder(
         return ok;
     }
     snprintf(unfinished, sizeof unfinished, "%s/" BACKUP_UNFINISHED, path);
-    if (access(unfinished, F_OK) == 0) {
+    if (!path_is_missing(unfinished)) {
         return error_set(error,
             "the backup in %s isn't complete: it was interrupted, or is still running; its RDB "
             "files can be restored one by one",

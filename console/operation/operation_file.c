@@ -10,6 +10,7 @@
 #include "console/operation/operation_file.h"
 #include "common/memory.h"
 #include "common/number.h"
+#include "common/path.h"
 #include "console/client/client.h"
 #include "console/client/trusted_file.h"
 #include "console/model/format.h"
@@ -214,7 +215,8 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
     const struct dirent *file;
     if (files == NULL)
         operation_file_fail_scan(entries);
-    while (files != NULL && (file = readdir(files)) != NULL) {
+    int failure = 0;
+    while (files != NULL && (file = path_next_entry(files, &failure)) != NULL) {
         int64_t number;
         off_t state_at;
         if (!number_parse(bytes_of(file->d_name), &number) || number <= 0 || number > INT_MAX)
@@ -237,6 +239,8 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
         if (fd >= 0)
             close(fd);
     }
+    if (failure != 0)
+        operation_file_fail_scan(entries);
     if (files != NULL)
         closedir(files);
     if (entries->count > 0)

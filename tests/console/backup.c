@@ -486,3 +486,25 @@ Test(console_backup, fails_if_an_early_sync_fails, CASE_TEST)
     bad_host_end();
     cr_expect(code == 1 && slotctl_printed(".rdb: Input/output error"), "%s", slotctl_output);
 }
+
+Test(console_backup, a_directory_that_cannot_be_examined_is_not_used, CASE_TEST)
+{
+    static const struct {
+        const char *command, *error;
+        struct bad_host host;
+    } cases[] = {
+        { "backup", "Input/output error", { .failing = "readdir *" } },
+        { "restore", "could be overlooked", { .failing = "readdir *" } },
+        { "restore", "backup.json", { .failing = "access */backup.json" } },
+        { "restore", "isn't complete", { .failing = "access *.part" } },
+    };
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "SAVE");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        bad_host_begin(cases[i].host);
+        int code =
+            slotctl("-p %d --yes %s %s", node_port(node), cases[i].command, node_folder(node));
+        bad_host_end();
+        cr_expect(code != 0 && slotctl_printed(cases[i].error), "%s", slotctl_output);
+    }
+}
