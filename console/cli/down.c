@@ -29,7 +29,7 @@ static bool down_check_node(
         return error_set(error,
             "node %u refuses INFO and CONFIG GET, so its append-only file may be outdated", port);
     if ((its->figures.aof == MODEL_AOF_OFF || strcmp(appendonly, "no") == 0) &&
-        local_enables_aof(dir, port))
+        local_may_enable_aof(dir, port))
         return error_set(error,
             "node %u is running with appendonly no, but its node.conf has yes, so a restart would "
             "lose its latest writes. First run: %s config set appendonly no --rewrite",
@@ -41,12 +41,12 @@ static bool down_check_node(
     return guard_check_save(model, node, error);
 }
 
-/* Returns an exit code. */
-static int down_check_files(struct cli *cli, const char *dir, const uint16_t *ports, size_t count)
+/* Sets an element of `checks` for each port. Returns an exit code. */
+static int down_check_files(
+    struct cli *cli, const char *dir, const uint16_t *ports, size_t count, enum local_check *checks)
 {
     struct address nodes[LOCAL_NODES_MAX];
     struct error error;
-    bool permitted = true;
     if (count == 0)
         return CLI_DONE;
     for (size_t i = 0; i < count; i++)
@@ -55,8 +55,12 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
     struct model *model = model_new(cli->client, nodes, count, NULL);
     if (model_poll_refresh(model, &error))
         last_seen_update(model, false);
+    bool permitted = last_seen_check_readable(model, &error);
     for (size_t i = 0; i < count && permitted; i++) {
         int node = model_find_address(model, &nodes[i]);
+        checks[i] = node == MODEL_NOBODY || model_node_responds(model->nodes[node])
+                        ? LOCAL_CHECKED
+                        : LOCAL_DID_NOT_ANSWER;
         permitted = node == MODEL_NOBODY || down_check_node(model, node, dir, ports[i], &error);
     }
     model_free(model);
@@ -70,6 +74,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *dir = arguments->values[DOWN_DIR];
     uint16_t ports[LOCAL_NODES_MAX];
+    enum local_check checks[LOCAL_NODES_MAX] = { LOCAL_ACCEPTS_LOSS };
     size_t count;
     unsigned stopped = 0;
     struct error error;
@@ -82,12 +87,13 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         return CLI_NOT_CONFIRMED;
     int code = up_connect(cli, dir);
     if (code == CLI_DONE && arguments->values[DOWN_ACCEPT_LOSS] == NULL)
-        code = down_check_files(cli, dir, ports, count);
+        code = down_check_files(cli, dir, ports, count, checks);
     if (code != CLI_DONE)
         return code;
     for (size_t i = 0; i < count; i++) {
         bool was_running;
-        if (!local_stop(cli->client, dir, ports[i], cli_whole_ms(cli), &was_running, &error))
+        if (!local_stop(
+                cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error))
             return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
         cli_print(cli, "%u %s\n", ports[i], was_running ? "stopped" : "wasn't running");
         stopped += was_running;

@@ -311,6 +311,8 @@ static int up_check_restarts(struct up *up)
     up->cli->error[0] = '\0'; /* nodes that don't answer are no reason to stop here */
     if (model != NULL)
         last_seen_update(model, false);
+    if (model != NULL && !last_seen_check_readable(model, &error))
+        return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
     for (int64_t i = 0; model != NULL && i < up->count; i++)
         if (!up->running[i] &&
             !up_check_restart(model, &up->nodes[i], up->dir, (uint16_t)(up->port + i), &error))

@@ -499,7 +499,8 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     struct error error;
     bool changed = false;
     int lock;
-    json_t *all = state_file_open(last_seen_file, JSON_OBJECT, &lock);
+    model->state_error.text[0] = '\0';
+    json_t *all = state_file_open(last_seen_file, JSON_OBJECT, &lock, &model->state_error);
     last_seen_recall(all, model);
     if (model->log.dismissed > client_wall_clock())
         model->log.dismissed = 0;
@@ -569,4 +570,12 @@ void last_seen_save_abandoned(
         format_slots(slots).text, format_keys(&count, keys),
         were_seen ? "" : ", if the keys were spread evenly");
     last_seen_merge(model, true, &loss);
+}
+
+bool last_seen_check_readable(const struct model *model, struct error *error)
+{
+    return model->state_error.text[0] == '\0' ||
+           error_set(error,
+               "%s. That file may show that keys are at risk, so make it readable first",
+               model->state_error.text);
 }

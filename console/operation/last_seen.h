@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct error;
 struct model;
 struct node_id;
 struct slot_set;
@@ -29,5 +30,8 @@ void last_seen_save_abandoned(
 /* How many keys without an expiry the former members of the cluster had when they were last seen
  * with some of these slots. Reads the file. */
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);
+
+/* Fails if the last update of this model could not read the file. */
+bool last_seen_check_readable(const struct model *model, struct error *error);
 
 #endif

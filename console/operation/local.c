@@ -4,6 +4,7 @@
 #include "console/operation/local.h"
 #include "common/address.h"
 #include "common/number.h"
+#include "common/path.h"
 #include "common/words.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -135,7 +136,7 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
 enum { VALUE_MAX = 64 };
 
 /* Writes the first word of the directive's last value in node.conf, without quotes, to `value`,
- * which has VALUE_MAX bytes and is unchanged if there is none. False: there is no such file. */
+ * which has VALUE_MAX bytes and is unchanged if there is none. False: the file can't be read. */
 static bool local_read_setting(const char *dir, uint16_t port, const char *directive, char *value)
 {
     char path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
@@ -148,8 +149,9 @@ static bool local_read_setting(const char *dir, uint16_t port, const char *direc
             bytes_is(bytes_of(name), directive))
             memcpy(value, word, sizeof word);
     }
+    bool is_read = !ferror(file);
     fclose(file);
-    return true;
+    return is_read;
 }
 
 uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
@@ -161,21 +163,21 @@ uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
     return number_parse_unsigned(bytes_of(value), &number) ? (uint16_t)number : tls ? 0 : port;
 }
 
-bool local_enables_aof(const char *dir, uint16_t port)
+bool local_may_enable_aof(const char *dir, uint16_t port)
 {
     char value[VALUE_MAX] = "";
-    return local_read_setting(dir, port, "appendonly", value) && bytes_is(bytes_of(value), "yes");
+    return !local_read_setting(dir, port, "appendonly", value) || bytes_is(bytes_of(value), "yes");
 }
 
 bool local_has_aof(const char *dir, uint16_t port)
 {
     char folder[VALUE_MAX] = "appendonlydir", file[VALUE_MAX] = "appendonly.aof";
-    char name[3 * VALUE_MAX], path[LOCAL_PATH_MAX];
+    char value[VALUE_MAX] = "", name[3 * VALUE_MAX], path[LOCAL_PATH_MAX];
     local_read_setting(dir, port, "appenddirname", folder);
     local_read_setting(dir, port, "appendfilename", file);
     snprintf(name, sizeof name, "%s/%s.manifest", folder, file);
-    return local_enables_aof(dir, port) && local_path(dir, port, name, path, NULL) &&
-           access(path, F_OK) == 0;
+    return local_read_setting(dir, port, "appendonly", value) && bytes_is(bytes_of(value), "yes") &&
+           local_path(dir, port, name, path, NULL) && access(path, F_OK) == 0;
 }
 
 /* --- asking a node --- */
@@ -471,8 +473,8 @@ static bool local_is_gone(const char *dir, uint16_t port, pid_t pid)
                     : !local_is_busy(port) && local_find_process(dir, port) == 0;
 }
 
-bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t limit_ms,
-    bool *was_running, struct error *error)
+bool local_stop(struct client *client, const char *dir, uint16_t port, enum local_check check,
+    int64_t limit_ms, bool *was_running, struct error *error)
 {
     static const struct bytes shutdown_words[] = { { "SHUTDOWN", 8 }, { "SAVE", 4 } };
     char folder[LOCAL_PATH_MAX], said[LOCAL_PATH_MAX];
@@ -486,6 +488,16 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t l
     if (pid == 0 && !talks)
         return true;
     *was_running = true;
+    if (talks && check == LOCAL_DID_NOT_ANSWER)
+        return error_set(error,
+            "node %u didn't answer while its data was being checked, but does now: run the command "
+            "again",
+            port);
+    if (!talks && check != LOCAL_ACCEPTS_LOSS && !local_has_aof(dir, port))
+        return error_set(error,
+            "node %u has no append-only file, and can't be told to save (%.200s). Try again, or "
+            "add --accept-loss",
+            port, why.text);
     int64_t start = client_now();
     redisReply *reply = talks ? local_ask(client, port, shutdown_words, 2, limit_ms, &why) : NULL;
     if (reply_is_error(reply)) {
@@ -519,7 +531,8 @@ static int local_compare_ports(const void *a, const void *b)
 bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *error)
 {
     char path[LOCAL_PATH_MAX];
-    struct dirent *entry;
+    const struct dirent *entry;
+    int failure = 0;
     DIR *folder = opendir(dir);
     *count = 0;
     if (folder == NULL)
@@ -527,13 +540,13 @@ bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *e
             "%.300s: %s. To stop a node whose directory was deleted, and discard its keys: "
             "slotctl -p PORT exec SHUTDOWN NOSAVE",
             dir, strerror(errno));
-    while ((entry = readdir(folder)) != NULL && *count < LOCAL_NODES_MAX) {
+    while ((entry = path_next_entry(folder, &failure)) != NULL && *count < LOCAL_NODES_MAX) {
         uint64_t port;
         if (number_parse_unsigned(bytes_of(entry->d_name), &port) && port > 0 && port <= 65535 &&
-            local_path(dir, (uint16_t)port, "node.conf", path, NULL) && access(path, R_OK) == 0)
+            local_path(dir, (uint16_t)port, "node.conf", path, NULL) && !path_is_missing(path))
             ports[(*count)++] = (uint16_t)port;
     }
     closedir(folder);
     qsort(ports, *count, sizeof *ports, local_compare_ports);
-    return true;
+    return failure == 0 || error_set(error, "%.300s: %s", dir, strerror(failure));
 }

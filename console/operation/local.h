@@ -25,8 +25,8 @@ bool local_certificates_create(const char *dir, struct error *error);
 /* The tls-port or the port in DIR/PORT/node.conf, which `slotctl tls` and the user may have changed.
  * 0: it has none of this kind. PORT if there is no such file yet. */
 uint16_t local_client_port(const char *dir, uint16_t port, bool tls);
-/* Whether its node.conf has appendonly yes. */
-bool local_enables_aof(const char *dir, uint16_t port);
+/* Whether its node.conf has appendonly yes, or can't be read. */
+bool local_may_enable_aof(const char *dir, uint16_t port);
 /* Whether appendonly is enabled there, and the manifest of the append-only file exists. */
 bool local_has_aof(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
@@ -39,10 +39,12 @@ bool local_probe(
  * the error ends with the last lines that the server wrote. */
 bool local_start(struct client *client, const char *dir, uint16_t port, const char *server,
     int64_t limit_ms, struct error *error);
+/* Whether the caller has checked that a node can be stopped without losing keys. */
+enum local_check { LOCAL_ACCEPTS_LOSS, LOCAL_CHECKED, LOCAL_DID_NOT_ANSWER };
 /* Stops a node and waits until its process has ended: with SHUTDOWN SAVE, or with SIGTERM where it
  * doesn't answer. */
-bool local_stop(struct client *client, const char *dir, uint16_t port, int64_t limit_ms,
-    bool *was_running, struct error *error);
+bool local_stop(struct client *client, const char *dir, uint16_t port, enum local_check check,
+    int64_t limit_ms, bool *was_running, struct error *error);
 /* Lists the ports whose folders in dir have a node.conf, in ascending order; at most
  * LOCAL_NODES_MAX. */
 bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *error);

@@ -113,7 +113,7 @@ void members_remember(const struct model *model)
     struct error error;
     bool changed = false;
     int lock;
-    json_t *all = state_file_open(members_file, JSON_ARRAY, &lock);
+    json_t *all = state_file_open(members_file, JSON_ARRAY, &lock, NULL);
     json_t *entry = members_find_entry(all, model);
     if (entry == NULL)
         json_array_append_new(all, entry = json_object());

@@ -84,17 +84,20 @@ json_t *state_file_read(const char *name, struct error *error)
     return value == NULL && errno == ENOENT ? json_array() : value;
 }
 
-json_t *state_file_open(const char *name, json_type type, int *lock)
+json_t *state_file_open(const char *name, json_type type, int *lock, struct error *unreadable)
 {
     char path[PATH_MAX];
     *lock = state_file_lock();
     bool may_write = false;
     if (state_file_json_path(name, path, NULL)) {
         json_t *value = state_file_load(path, NULL);
+        int reason = errno;
         if (value != NULL && json_typeof(value) == type)
             return value;
         may_write = value != NULL || errno == EBADMSG ? *lock >= 0 && state_file_set_aside(path)
                                                       : errno == ENOENT;
+        if (value == NULL && reason != EBADMSG && reason != ENOENT && *lock >= 0)
+            error_set(unreadable, "can't read %s: %s", path, strerror(reason));
         json_decref(value);
     }
     if (!may_write) {

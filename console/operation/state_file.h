@@ -20,8 +20,9 @@ void state_file_unlock(int lock); /* -1 is fine */
 
 /* Reads NAME.json under the lock, in order to change it. `type` is JSON_ARRAY or JSON_OBJECT. If
  * the file is missing or damaged, the value is empty, and a damaged file is set aside. If the file
- * can't be read, the value is empty and *lock is -1. The caller owns both. */
-json_t *state_file_open(const char *name, json_type type, int *lock);
+ * can't be read, the value is empty and *lock is -1. The caller owns both.
+ * If the file exists but can't be read, `unreadable` says why; it may be NULL. */
+json_t *state_file_open(const char *name, json_type type, int *lock, struct error *unreadable);
 
 /* Moves a damaged file to the top of the folder, with the suffix ".damaged". Needs the lock. */
 bool state_file_set_aside(const char *path);

@@ -117,6 +117,14 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
         "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
+    slotctl("-p %d --yes call ACL SETUSER blind +info -config", port); /* it would send SIGTERM */
+    cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
+                  slotctl_printed("can't be told to save"),
+        "%s", slotctl_output);
+    shell_run(20000, NULL, "ln -sf last_seen.json $XDG_STATE_HOME/slotctl/last_seen.json");
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("make it readable"), "%s",
+        slotctl_output);
+    shell_run(20000, NULL, "rm $XDG_STATE_HOME/slotctl/last_seen.json");
     cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s", up), 0, "%s", slotctl_output);
     slotctl("-p %d exec GET b", port);
