@@ -383,8 +383,10 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
             path = unloaded_path;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
-        is_kept = path == unloaded_path &&
-                  (result == FULL_SYNC_UNLOADED || (result != FULL_SYNC_DONE && is_last_attempt));
+        /* A shutdown that has found the append-only file off doesn't wait for its rewrite. */
+        bool may_stay_unsaved = pause_is_for(PAUSE_SHUTDOWN) && config_is(CONFIG_APPENDONLY);
+        is_kept = path == unloaded_path && (result == FULL_SYNC_UNLOADED || may_stay_unsaved ||
+                                               (result != FULL_SYNC_DONE && is_last_attempt));
     }
     full_sync_set_loading(NULL);
     if (is_kept)
