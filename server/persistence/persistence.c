@@ -113,15 +113,20 @@ static bool persistence_begin_rewrite(struct error *error)
     return true;
 }
 
+static bool persistence_switch_aof_on(struct error *error)
+{
+    if (rdb_save_is_suspended())
+        return error_set(error, "this replica is empty because it could not load its primary's "
+                                "snapshot, and a rewrite would delete its previous data");
+    return aof_switch_on(error);
+}
+
 bool persistence_rewrite_aof(bool *scheduled, struct error *error)
 {
     struct snapshot_progress progress = snapshotter_progress(snapshotter);
     *scheduled = progress.running;
-    if (rdb_save_is_suspended())
-        return error_set(error, "this replica is empty because it could not load its primary's "
-                                "snapshot, and a rewrite would delete its previous data");
     /* With `appendonly no` it is on only until the rewrite ends (persistence_rewrite_done). */
-    return (aof_is_on(aof) || aof_switch_on(error)) && persistence_begin_rewrite(error);
+    return (aof_is_on(aof) || persistence_switch_aof_on(error)) && persistence_begin_rewrite(error);
 }
 
 /* ---- Ten times per second ---- */
@@ -303,6 +308,8 @@ bool persistence_load_rdb(const char *path, struct error *error)
     data_set_empty();
     bool ok = data_set_read_rdb(path, EXPIRED_KEPT, false, error);
     rdb_save_note_load(ok);
+    if (!ok) /* CONFIG SET may have turned it on meanwhile */
+        aof_switch_off(NULL);
     if (ok)
         atomic_store(&loaded_from, "primary");
     else
@@ -333,7 +340,7 @@ bool persistence_reload_rdb(bool flush, bool merge, struct error *error)
 bool persistence_reload_aof(struct error *error)
 {
     bool found;
-    if (aof_is_on(aof) && aof_synced_offset(aof) < 0)
+    if (aof_switch_has_failed() || (aof_is_on(aof) && aof_synced_offset(aof) < 0))
         return error_set(error, "the append-only file is not complete yet. Wait until INFO "
                                 "persistence shows aof_rewrite_in_progress:0");
     if (!aof_is_on(aof) && !aof_has_files(aof))
@@ -479,7 +486,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
  * running. */
 static bool persistence_turn_on_aof(struct error *error)
 {
-    if (!aof_switch_on(error))
+    if (!persistence_switch_aof_on(error))
         return false;
     log_write(
         LOG_NOTICE, "AOF was enabled. An AOF background was scheduled to start when possible.");
@@ -513,7 +520,7 @@ static bool persistence_config_changed(enum config_id id, struct error *error)
         return aof_switch_check_dir(error);
     else if (id == CONFIG_APPENDONLY && config_is(id))
         return persistence_turn_on_aof(error);
-    else if (id == CONFIG_APPENDONLY && aof_is_on(aof))
+    else if (id == CONFIG_APPENDONLY && (aof_is_on(aof) || aof_switch_has_failed()))
         aof_switch_off_soon();
     return true;
 }

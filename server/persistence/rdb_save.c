@@ -403,8 +403,8 @@ bool rdb_save_was_cancelled(void)
 
 bool rdb_save_begin_last(bool save, rdb_save_done_fn *done, void *context)
 {
-    if (condition_all() & CONDITION_LOADING ||
-        (!save && (!config_text_is_set(CONFIG_SAVE) || rdb_save_is_suspended())))
+    if (condition_all() & CONDITION_LOADING || rdb_save_is_suspended() ||
+        (!save && !config_text_is_set(CONFIG_SAVE)))
         return false;
     rdb_save_cancel("the server is shutting down"); /* a running save has older data */
     return rdb_save_begin(true, done, context, NULL);

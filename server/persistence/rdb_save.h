@@ -51,7 +51,7 @@ int64_t rdb_save_refusing_ms(void);
  * that is cancelled does not make the server refuse writes. */
 void rdb_save_cancel(const char *reason);
 bool rdb_save_was_cancelled(void); /* the last one; for `done` */
-/* Call this after loading the snapshot of a primary. If that has failed, save points don't apply
+/* Call this after loading the snapshot of a primary. If that has failed, save points and the save at shutdown don't apply
  * while the node is a replica, so that its RDB file keeps the previous data. */
 void rdb_save_note_load(bool has_succeeded);
 bool rdb_save_is_suspended(void); /* for that reason */

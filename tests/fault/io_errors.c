@@ -88,14 +88,16 @@ Test(io_errors, do_not_leave_the_aof_off_after_a_full_sync)
 Test(io_errors, in_a_snapshot_leave_the_previous_file_in_place)
 {
     for (int successes = 1; successes <= 2; successes++) {
-        struct node *node = start_node("save 3600 1\n");
+        struct node *node = start_node("save 3600 1\nshutdown-on-sigterm save\n");
         node_expect(node, "OK", "SAVE");
         bad_host_change((struct bad_host){ .failing = "open unloaded-*", .successes = successes });
         replicate(node);
         wait_until(LIMIT_MS,
             node_log_has(node, successes == 1 ? "keeps its old data" : "has no data now"));
-        if (successes == 2)
+        if (successes == 2) {
             cr_expect_not_null(strstr(node_text(node, "BGREWRITEAOF"), "ERR"));
+            cr_expect_not_null(strstr(node_text(node, "CONFIG SET appendonly yes"), "ERR"));
+        }
         node_stop(node);
         node_restart(node);
         node_expect(node, "value", "GET old");
