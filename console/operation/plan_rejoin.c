@@ -303,8 +303,8 @@ static bool plan_rejoin_refuse_lost_replica(
     return error_set(rejoin->error,
         "replica %s doesn't answer, and may have newer keys than %s. First copy the files of both. "
         "%s, repeat this command with --accept-loss. Otherwise, stop the node so that the replica "
-        "can't sync from it, bring the replica back, and promote it with slotctl failover. Only "
-        "then start the node and repeat this command, even if slotctl check offers a restart",
+        "can't sync from it, bring the replica back, and promote it with slotctl failover --force. "
+        "Only then start the node and repeat this command, even if slotctl check offers a restart",
         finding_node_name(rejoin->model, replica).text, name.text,
         lacks_keys ? "If neither the replica nor the primary's old files can be recovered"
                    : "If the replica is gone, has lost its nodes.conf, or failed before the node's "
