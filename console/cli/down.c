@@ -24,8 +24,15 @@ static bool down_check_node(
     const struct model_node *its = model->nodes[node];
     if (its->contact == MODEL_PORT_CLOSED)
         return up_check_restart(model, &its->address, dir, port, error);
+    if (model_node_is_loading(its) || its->contact == MODEL_SCRIPT_RUNS ||
+        its->figures.busy_script[0] != '\0')
+        return error_set(error,
+            "node %u is loading its data or running a script: try again when that has ended", port);
+    if (its->contact != MODEL_ANSWERED)
+        return error_set(
+            error, "slotctl can't check that node %u saves its keys (%.200s)", port, its->trouble);
     const char *appendonly = its->settings.values[SETTING_APPENDONLY];
-    if (its->contact == MODEL_ANSWERED && !finding_has_figures(its) && appendonly[0] == '\0')
+    if (!finding_has_figures(its) && appendonly[0] == '\0')
         return error_set(error,
             "node %u refuses INFO and CONFIG GET, so its append-only file may be outdated", port);
     if ((its->figures.aof == MODEL_AOF_OFF || strcmp(appendonly, "no") == 0) &&
@@ -34,10 +41,11 @@ static bool down_check_node(
             "node %u is running with appendonly no, but its node.conf has yes, so a restart would "
             "lose its latest writes. First run: %s config set appendonly no --rewrite",
             port, finding_command(model, its).text);
-    if (!finding_has_figures(its) && !local_has_aof(dir, port))
+    if ((!finding_has_figures(its) || appendonly[0] == '\0') && !local_has_aof(dir, port))
         return error_set(error,
-            "node %u has no append-only file, and can't be told to save (%.200s)", port,
-            its->trouble);
+            "node %u has no append-only file that slotctl can find, and can't be told to save, "
+            "because it refuses INFO or CONFIG GET",
+            port);
     return guard_check_save(model, node, error);
 }
 
@@ -92,14 +100,19 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         return code;
     for (size_t i = 0; i < count; i++) {
         bool was_running;
-        if (!local_stop(
-                cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error))
+        if (local_stop(
+                cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error)) {
+            cli_print(cli, "%u %s\n", ports[i], was_running ? "stopped" : "wasn't running");
+            stopped += was_running;
+        } else if (checks[i] == LOCAL_ACCEPTS_LOSS) {
+            cli_announce(cli, "%s", error.text);
+            code = CLI_PROBLEM;
+        } else {
             return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-        cli_print(cli, "%u %s\n", ports[i], was_running ? "stopped" : "wasn't running");
-        stopped += was_running;
+        }
     }
     cli_set(cli, "stopped", json_integer(stopped));
-    return CLI_DONE;
+    return code == CLI_DONE ? code : cli_fail(cli, code, "not all nodes were stopped: see above");
 }
 
 static const struct cli_field down_fields[] = {
@@ -111,10 +124,11 @@ const struct cli_command down_command = {
     .name = "down",
     .usage = "--dir DIR [--accept-loss]",
     .summary = "stop the nodes that up started",
-    .description = "Each node saves its data and exits. \"slotctl up\" with the same directory "
-                   "starts them again. No node is stopped if slotctl can tell that this would lose "
-                   "keys. A node that doesn't answer, or refuses the login, gets SIGTERM, and "
-                   "saves only what its configuration requires.",
+    .description =
+        "Each node saves its data and exits. \"slotctl up\" with the same directory starts them "
+        "again. No node is stopped if that could lose keys, or if a running node can't be checked. "
+        "With --accept-loss, a node that doesn't answer, or refuses the login, gets SIGTERM, and "
+        "saves only what its configuration requires.",
     .options = { [DOWN_DIR] = { "--dir", "DIR", "directory that was passed to up" },
         [DOWN_ACCEPT_LOSS] = { "--accept-loss", NULL, "stop the nodes even if keys may be lost" } },
     .examples = { { "slotctl down --dir demo", "Stops all nodes in the directory demo." } },

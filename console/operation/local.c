@@ -483,10 +483,14 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, enum loca
     if (!local_real_folder(dir, port, folder, error))
         return false;
     pid_t pid = local_find_process(dir, port);
-    bool talks = local_is_busy(port) && local_ask_folder(client, port, said, &why) &&
-                 strcmp(said, folder) == 0;
+    bool is_busy = local_is_busy(port),
+         answers = is_busy && local_ask_folder(client, port, said, &why);
+    bool talks = answers && strcmp(said, folder) == 0;
     if (pid == 0 && !talks)
-        return true;
+        return !is_busy || answers ||
+               error_set(error,
+                   "port %u is in use, but slotctl can't tell whether that is the node (%.200s)",
+                   port, why.text);
     *was_running = true;
     if (talks && check == LOCAL_DID_NOT_ANSWER)
         return error_set(error,

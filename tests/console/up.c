@@ -111,6 +111,10 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
     cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf has yes"),
         "%s", slotctl_output);
+    shell_run(20000, NULL, "redis-cli -p %d CONFIG SET requirepass secret", port);
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("can't check"), "%s",
+        slotctl_output);
+    shell_run(20000, NULL, "redis-cli -p %d -a secret CONFIG SET requirepass ''", port);
     slotctl("-p %d --yes call ACL SETUSER blind on '>secret' +@all -info", port);
     cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
                   slotctl_printed("its node.conf has yes"),
@@ -119,7 +123,7 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
     slotctl("-p %d --yes call ACL SETUSER blind +info -config", port); /* it would send SIGTERM */
     cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
-                  slotctl_printed("can't be told to save"),
+                  slotctl_printed("no node was stopped"),
         "%s", slotctl_output);
     shell_run(20000, NULL, "ln -sf last_seen.json $XDG_STATE_HOME/slotctl/last_seen.json");
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("make it readable"), "%s",
