@@ -155,7 +155,8 @@ static void import_send_read(struct client_node *node, struct import_key *key)
     }
 }
 
-/* The node to ask for the key next; waits for a brief CLUSTERDOWN to end. NULL: there is a failure. */
+/* The node to ask for the key next; waits for a brief CLUSTERDOWN to end. NULL: there is a
+ * failure. */
 static struct client_node *import_find_holder(struct import *import, const struct import_key *key)
 {
     struct bytes argv[] = { import_expiry_command(import), key->name };

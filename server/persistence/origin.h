@@ -18,7 +18,8 @@ struct origin {
     int64_t created; /* Unix time of the snapshot, in seconds; 0: unknown */
 };
 
-/* Reads the auxiliary fields at the start of the file. False: the file can't be read, or is not an RDB file. */
+/* Reads the auxiliary fields at the start of the file. False: the file can't be read, or is not an
+ * RDB file. */
 bool origin_read(const char *path, struct origin *origin);
 
 #endif

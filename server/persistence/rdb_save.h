@@ -51,8 +51,9 @@ int64_t rdb_save_refusing_ms(void);
  * that is cancelled does not make the server refuse writes. */
 void rdb_save_cancel(const char *reason);
 bool rdb_save_was_cancelled(void); /* the last one; for `done` */
-/* Call this after loading the snapshot of a primary. If that has failed, save points and the save at shutdown don't apply
- * while the node is a replica, so that its RDB file keeps the previous data. */
+/* Call this after loading the snapshot of a primary. If that has failed, save points and the save
+ * at shutdown don't apply while the node is a replica, so that its RDB file keeps the previous
+ * data. */
 void rdb_save_note_load(bool has_succeeded);
 bool rdb_save_is_suspended(void); /* for that reason */
 /* At shutdown: cancels all snapshots, and begins a save if save points are configured, or with
