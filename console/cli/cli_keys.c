@@ -338,9 +338,10 @@ static bool cli_keys_on_redirect(void *context, const struct address *next, stru
         !cli_room_is_watched(keys->room, model_find_address(keys->cli->model, next)))
         return true;
     int64_t need = cli_room_need(name, buffer_bytes(&request->payload));
+    if (cli_room_take(keys->room, next, need))
+        return true;
     cli_key_list_add(&key, name);
-    return cli_room_take(keys->room, next, need) ||
-           cli_room_ask(keys->room, next, key.names, need, error);
+    return cli_room_ask(keys->room, next, key.names, need, error);
 }
 
 static void cli_keys_send_redirected(struct cli_keys *keys)

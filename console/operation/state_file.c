@@ -94,8 +94,8 @@ json_t *state_file_open(const char *name, json_type type, int *lock, struct erro
         int reason = errno;
         if (value != NULL && json_typeof(value) == type)
             return value;
-        may_write = value != NULL || errno == EBADMSG ? *lock >= 0 && state_file_set_aside(path)
-                                                      : errno == ENOENT;
+        may_write = value != NULL || reason == EBADMSG ? *lock >= 0 && state_file_set_aside(path)
+                                                       : reason == ENOENT;
         if (value == NULL && reason != EBADMSG && reason != ENOENT && *lock >= 0)
             error_set(unreadable, "can't read %s: %s", path, strerror(reason));
         json_decref(value);

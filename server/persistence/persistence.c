@@ -113,7 +113,7 @@ static bool persistence_begin_rewrite(struct error *error)
     return true;
 }
 
-static bool persistence_switch_aof_on(struct error *error)
+static bool persistence_start_aof_if_safe(struct error *error)
 {
     if (rdb_save_is_suspended())
         return error_set(error, "this replica is empty because it could not load its primary's "
@@ -126,7 +126,8 @@ bool persistence_rewrite_aof(bool *scheduled, struct error *error)
     struct snapshot_progress progress = snapshotter_progress(snapshotter);
     *scheduled = progress.running;
     /* With `appendonly no` it is on only until the rewrite ends (persistence_rewrite_done). */
-    return (aof_is_on(aof) || persistence_switch_aof_on(error)) && persistence_begin_rewrite(error);
+    return (aof_is_on(aof) || persistence_start_aof_if_safe(error)) &&
+           persistence_begin_rewrite(error);
 }
 
 /* ---- Ten times per second ---- */
@@ -308,12 +309,12 @@ bool persistence_load_rdb(const char *path, struct error *error)
     data_set_empty();
     bool ok = data_set_read_rdb(path, EXPIRED_KEPT, false, error);
     rdb_save_note_load(ok);
-    if (!ok) /* CONFIG SET may have turned it on meanwhile */
-        aof_switch_off(NULL);
-    if (ok)
+    if (ok) {
         atomic_store(&loaded_from, "primary");
-    else
+    } else {
+        aof_switch_off(NULL); /* CONFIG SET may have turned it on meanwhile */
         data_set_empty();
+    }
     condition_set(CONDITION_LOADING, false);
     persistence_end_reload();
     return ok;
@@ -486,7 +487,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
  * running. */
 static bool persistence_turn_on_aof(struct error *error)
 {
-    if (!persistence_switch_aof_on(error))
+    if (!persistence_start_aof_if_safe(error))
         return false;
     log_write(
         LOG_NOTICE, "AOF was enabled. An AOF background was scheduled to start when possible.");
