@@ -1,4 +1,4 @@
-/* Tells files that are missing from files that can't be examined. */
+/* Distinguishes missing files from I/O and permission errors. */
 #ifndef COMMON_PATH_H
 #define COMMON_PATH_H
 

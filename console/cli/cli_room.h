@@ -51,7 +51,7 @@ bool cli_room_is_watched(const struct cli_room *room, int node);
 int64_t cli_room_need(struct bytes name, struct bytes payload);
 /* Takes the bytes from the room of a node. False: its budget doesn't cover them. */
 bool cli_room_take(struct cli_room *room, const struct address *address, int64_t need);
-/* Asks the node how much is left, and takes the bytes. All earlier writes must have been answered.
+/* Asks the node how much is left, and takes the bytes. Writes still in flight may not be counted.
  * False: the key must not be written. `key` is its name as the error shows it. */
 bool cli_room_ask(struct cli_room *room, const struct address *address, const char *key,
     int64_t need, struct error *why);

@@ -164,13 +164,13 @@ static bool cli_route_follow(struct cli *cli, struct client_node *node,
     return found;
 }
 
-/* *is_unsettled: the failure is one that also occurs for a moment after a failover. */
+/* *is_transient: the failure is one that also occurs for a moment after a failover. */
 static redisReply *cli_route_once(struct cli *cli, const struct cli_route_request *request,
-    struct address *address, bool *is_unsettled, struct error *error)
+    struct address *address, bool *is_transient, struct error *error)
 {
     int64_t limit_ms = request->limit_ms;
     bool asking = false;
-    *is_unsettled = false;
+    *is_transient = false;
     for (int hop = 0; hop <= REDIRECTS_MAX; hop++) {
         struct client_node *node = cli_connection_database(cli, address, request->database);
         if (asking) {
@@ -182,7 +182,7 @@ static redisReply *cli_route_once(struct cli *cli, const struct cli_route_reques
         }
         redisReply *reply = client_node_ask(node, request->argv, request->argc, limit_ms, error);
         struct reply_redirect redirect;
-        *is_unsettled = reply_error_is(reply, "CLUSTERDOWN");
+        *is_transient = reply_error_is(reply, "CLUSTERDOWN");
         if (reply == NULL || !reply_redirect_parse(reply, &redirect))
             return reply;
         freeReplyObject(reply);
@@ -192,7 +192,7 @@ static redisReply *cli_route_once(struct cli *cli, const struct cli_route_reques
             return NULL;
         asking = redirect.ask;
     }
-    *is_unsettled = true;
+    *is_transient = true;
     error_set(error,
         "redirected more than %d times: the nodes disagree about the owner of the slot; see "
         "slotctl check",
@@ -204,9 +204,9 @@ redisReply *cli_route(struct cli *cli, const struct cli_route_request *request,
     struct address *address, struct error *error)
 {
     for (int left = request->retries ? RETRIES_MAX : 0;; left--) {
-        bool is_unsettled;
-        redisReply *reply = cli_route_once(cli, request, address, &is_unsettled, error);
-        if (!is_unsettled || left == 0)
+        bool is_transient;
+        redisReply *reply = cli_route_once(cli, request, address, &is_transient, error);
+        if (!is_transient || left == 0)
             return reply;
         freeReplyObject(reply);
         client_run_for(cli->client, RETRY_MS);

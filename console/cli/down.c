@@ -27,10 +27,11 @@ static bool down_check_node(
     if (model_node_is_loading(its) || its->contact == MODEL_SCRIPT_RUNS ||
         its->figures.busy_script[0] != '\0')
         return error_set(error,
-            "node %u is loading its data or running a script: try again when that has ended", port);
+            "node %u is loading its data or running a script: try again when it has finished",
+            port);
     if (its->contact != MODEL_ANSWERED)
-        return error_set(
-            error, "slotctl can't check that node %u saves its keys (%.200s)", port, its->trouble);
+        return error_set(error, "slotctl can't check whether node %u would save its data (%.200s)",
+            port, its->trouble);
     const char *appendonly = its->settings.values[SETTING_APPENDONLY];
     if (!finding_has_figures(its) && appendonly[0] == '\0')
         return error_set(error,

@@ -26,7 +26,7 @@ struct import_key {
     bool read;         /* value and expiry were read consistently */
     int64_t first_ttl; /* without a transaction: the reply that preceded the value */
     bool elsewhere;    /* another node has it */
-    bool redirected;   /* or refused with CLUSTERDOWN, in the last attempt to read it */
+    bool redirected;   /* the last attempt to read it got a redirect or CLUSTERDOWN */
     bool gone;         /* set by import_copy_group: the source doesn't have it */
 };
 

@@ -541,8 +541,8 @@ static void import_warn_of_former_source(
 {
     cli_progress_end(import->cli);
     cli_announce(import->cli,
-        "warning: %s, a former primary of the source, %s. If a replica replaced it without having "
-        "all its keys, this cluster may lack them too",
+        "warning: %s, a former primary of the source, %s. If the source lost keys in a failover, "
+        "they may be missing from this cluster too",
         address, what);
 }
 

@@ -364,8 +364,8 @@ static void findings_add_unsynced_primary(
                        "restart had planned, so it may lack writes",
                        finding_node_name(model, index).text),
         "if its log shows a rejected replicated command before that restart, only the other nodes "
-        "of its shard have that write: run SAVE on those that are running, and copy the files of "
-        "all before you start any. Then run slotctl resume %u --forget",
+        "of its shard have that write: run SAVE on those that are running, and back up the files "
+        "of every node before you start any of them. Then run slotctl resume %u --forget",
         model->nodes[index]->unsynced_by);
 }
 

@@ -485,25 +485,26 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, enum loca
     pid_t pid = local_find_process(dir, port);
     bool is_busy = local_is_busy(port),
          answers = is_busy && local_ask_folder(client, port, said, &why);
-    bool talks = answers && strcmp(said, folder) == 0;
-    if (pid == 0 && !talks)
+    bool is_ours = answers && strcmp(said, folder) == 0;
+    if (pid == 0 && !is_ours)
         return !is_busy || answers ||
                error_set(error,
-                   "port %u is in use, but slotctl can't tell whether that is the node (%.200s)",
+                   "port %u is in use, but slotctl can't tell whether it belongs to this node "
+                   "(%.200s)",
                    port, why.text);
     *was_running = true;
-    if (talks && check == LOCAL_DID_NOT_ANSWER)
+    if (is_ours && check == LOCAL_DID_NOT_ANSWER)
         return error_set(error,
-            "node %u didn't answer while its data was being checked, but does now: run the command "
-            "again",
+            "node %u was unreachable during the safety check, but is answering now: run the "
+            "command again",
             port);
-    if (!talks && check != LOCAL_ACCEPTS_LOSS && !local_has_aof(dir, port))
+    if (!is_ours && check != LOCAL_ACCEPTS_LOSS && !local_has_aof(dir, port))
         return error_set(error,
             "node %u has no append-only file, and can't be told to save (%.200s). Try again, or "
             "add --accept-loss",
             port, why.text);
     int64_t start = client_now();
-    redisReply *reply = talks ? local_ask(client, port, shutdown_words, 2, limit_ms, &why) : NULL;
+    redisReply *reply = is_ours ? local_ask(client, port, shutdown_words, 2, limit_ms, &why) : NULL;
     if (reply_is_error(reply)) {
         error_set(error, "node %u refuses to shut down: %.200s", port, reply->str);
         freeReplyObject(reply);
@@ -511,7 +512,7 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, enum loca
     }
     if (reply != NULL)
         freeReplyObject(reply);
-    if (!talks && kill(pid, SIGTERM) != 0) {
+    if (!is_ours && kill(pid, SIGTERM) != 0) {
         return error_set(
             error, "node %u (process %d) can't be stopped: %s", port, (int)pid, strerror(errno));
     }

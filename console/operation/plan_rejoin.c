@@ -147,7 +147,7 @@ static void plan_rejoin_note_removals(const struct rejoin *rejoin)
             "replicas of %s that don't answer %s, so that they can't be elected later",
             finding_node_name(model, rejoin->old).text,
             rejoin->accepts_loss ? "are removed from the cluster"
-                                 : "must be back or removed before the node can join");
+                                 : "must be brought back or removed before the node can join");
 }
 
 static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
@@ -330,9 +330,9 @@ static bool plan_rejoin_refuse_diverged(
     }
     return error_set(rejoin->error,
         "the replicas %s and %s have different replication histories, and either may be newer. Run "
-        "SAVE on both, and copy their RDB files. Prefer a copy of the restarted node only if that "
-        "node has loaded its latest append-only file. Promote the one to keep with slotctl "
-        "failover REPLICA %s --accept-loss, and then repeat this command",
+        "SAVE on both, and copy their RDB files. Choose a replica that synced from the restarted "
+        "node only if that node loaded its latest append-only file. Promote the one to keep with "
+        "slotctl failover REPLICA %s --accept-loss, and then repeat this command",
         texts[0].text, texts[1].text, recovery->can_be_elected ? "--force" : "--takeover");
 }
 

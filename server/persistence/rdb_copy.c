@@ -138,7 +138,7 @@ static void rdb_copy_name_new(char name[RDB_COPY_NAME_MAX])
     rdb_copy_name(name, unix_ms);
 }
 
-/* -1: not known. */
+/* Returns the size in bytes, or -1 if stat fails. */
 static off_t rdb_copy_file_size(const char *path)
 {
     struct stat status;
@@ -332,8 +332,9 @@ bool rdb_copy_keep_newer_dump(struct error *error)
     bool ok = !reason || rdb_copy_link(path, &status, name);
     if (!ok) {
         error_set(error,
-            "the append-only file may be outdated: %s %s. The next save would overwrite that file, "
-            "and it cannot be kept as %s: %s. Move it to a safe place, and start slotd again",
+            "the append-only file may be outdated: %s %s. The next save would overwrite the RDB "
+            "file, and a copy cannot be kept as %s (%s). Move the RDB file to a safe place and "
+            "start slotd again",
             path, reason, name, strerror(errno));
     } else if (reason) {
         log_write(LOG_WARNING,

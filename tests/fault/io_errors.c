@@ -5,7 +5,6 @@
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
-#include <stdio.h>
 #include <string.h>
 
 TestSuite(io_errors, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
