@@ -20,7 +20,10 @@
  * A target may fail after it has saved its claim, but before its replica has heard of it. The
  * replica is then elected without these slots, and the claim turns up later, when the target may
  * have lost its data. So the replica keeps its copy until the source must have settled the job, and
- * takes the slots if the claim turns up before that. */
+ * takes the slots if the claim turns up before that.
+ *
+ * Conversely, a target may announce a claim that it can't save, and then restart. The source has
+ * deleted its keys by then, and no node claims the slots, so the target takes them again. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"
@@ -257,7 +260,7 @@ static bool handover_source_knows_claim(
 static void handover_inherit(struct cluster *cluster, const struct slot_set *slots)
 {
     cluster_log(cluster, LOG_NOTICE,
-        "Taking over %u slots that the former primary had imported just before it failed",
+        "Taking over %u slots that were imported just before a failover or restart",
         slot_set_count(slots));
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned slot = first; slot <= last; slot++) {
@@ -270,26 +273,56 @@ static void handover_inherit(struct cluster *cluster, const struct slot_set *slo
     cluster_end_input(cluster);
 }
 
+static bool handover_is_working(const struct cluster_node *node)
+{
+    return !node->is_down && link_is_up(node) && !node_has(node, NODE_PFAIL | NODE_FAIL);
+}
+
+/* Whether the source's shard has given up all of the slots, and no primary claims any. If it has
+ * resumed writes before that, this node's copy is outdated. */
+static bool handover_is_abandoned(
+    const struct cluster *cluster, const struct node_id *source, const struct slot_set *slots)
+{
+    unsigned first = 0, last;
+    if (!slot_set_is_subset(slots, &cluster->slots.unclaimed) ||
+        !slot_set_next_range(slots, &first, &last))
+        return false;
+    const struct cluster_node *giver = nodes_find(&cluster->nodes, source);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node == cluster->myself || !node_is_primary(node))
+            continue;
+        if (!handover_is_working(node) ||
+            (handover_is_same_shard(node, giver) &&
+                handover_is_epoch_far_ahead(node->config_epoch, cluster->myself->config_epoch)))
+            return false;
+    }
+    return handover_is_same_shard(cluster->slots.owner[first], giver) &&
+           handover_is_owner(cluster, cluster->slots.owner[first], slots);
+}
+
+/* Whether a condition has held for longer than a source needs to settle a job. */
+static bool handover_has_lasted(const struct cluster *cluster, bool holds, int64_t *since)
+{
+    if (!holds)
+        *since = 0;
+    else if (*since == 0)
+        *since = cluster->now;
+    return holds &&
+           cluster->now - *since > HANDOVER_TAKE_MS + MARGIN_MS + 2 * cluster->config.node_timeout;
+}
+
 /* Whether the other owners of the slots claim them, and take writes. */
 static bool handover_is_calm(const struct cluster *cluster, const struct slot_set *slots)
 {
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned slot = first; slot <= last; slot++) {
             const struct cluster_node *owner = cluster->slots.owner[slot];
-            if (owner != NULL && owner != cluster->myself &&
-                (owner->is_down || !link_is_up(owner) || node_has(owner, NODE_PFAIL | NODE_FAIL)))
+            if (owner != NULL && owner != cluster->myself && !handover_is_working(owner))
                 return false;
         }
     }
     return !slot_set_overlaps(slots, &cluster->slots.unclaimed);
-}
-
-static bool handover_owns_all(const struct cluster *cluster, const struct slot_set *slots)
-{
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        if ((slots->bits[i] & ~cluster->myself->slots.bits[i]) != 0)
-            return false;
-    return true;
 }
 
 enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
@@ -301,21 +334,20 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
         *wait = (struct handover_wait){ 0 };
         return HANDOVER_UNKNOWN;
     }
-    if (!handover_is_left_behind(cluster, slots))
-        *wait = (struct handover_wait){ .calm_since = wait->calm_since };
-    else if (handover_source_knows_claim(cluster, source, wait) &&
-             epoch_is_known(cluster, cluster->myself->config_epoch) &&
-             epoch_prepare(cluster, epoch_highest_claim(cluster)))
+    bool may_take = handover_has_lasted(
+        cluster, handover_is_abandoned(cluster, source, slots), &wait->abandoned_since);
+    if (handover_is_left_behind(cluster, slots))
+        may_take = handover_source_knows_claim(cluster, source, wait);
+    else
+        wait->asked = wait->answers = 0;
+    if (may_take && epoch_is_known(cluster, cluster->myself->config_epoch) &&
+        epoch_prepare(cluster, epoch_highest_claim(cluster)))
         handover_inherit(cluster, slots);
-    if (handover_owns_all(cluster, slots))
+    if (slot_set_is_subset(slots, &cluster->myself->slots))
         return HANDOVER_TAKEN;
-    if (!handover_is_calm(cluster, slots))
-        wait->calm_since = 0;
-    else if (wait->calm_since == 0)
-        wait->calm_since = now;
-    int64_t patience = HANDOVER_TAKE_MS + MARGIN_MS + 2 * cluster->config.node_timeout;
-    return wait->calm_since != 0 && now - wait->calm_since > patience ? HANDOVER_KEPT
-                                                                      : HANDOVER_UNKNOWN;
+    return handover_has_lasted(cluster, handover_is_calm(cluster, slots), &wait->calm_since)
+               ? HANDOVER_KEPT
+               : HANDOVER_UNKNOWN;
 }
 
 bool handover_is_epoch_far_ahead(uint64_t epoch, uint64_t earlier)
