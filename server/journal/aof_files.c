@@ -257,115 +257,181 @@ static bool aof_files_is_part(const struct aof_files *files, const char *name)
            aof_files_parse_seq(files, name, ".incr.aof") > 0;
 }
 
-static bool aof_files_may_have_data(const struct aof_files *files, const char *name)
+static bool aof_files_may_exceed(const struct aof_files *files, const char *name, int64_t bytes)
 {
     int64_t size = aof_files_size(files, name);
-    return size < 0 ? errno != ENOENT : size > EMPTY_RDB_LEN;
+    return size < 0 ? errno != ENOENT : size > bytes;
 }
 
-/* Whether the directory has a part of an append-only file with data in it, and the name of one. */
-static bool aof_files_find_part(const struct aof_files *files, char name[AOF_NAME_MAX + 1])
+/* The directory is read once, so that no search mistakes an I/O error for a missing file. */
+struct aof_listing {
+    struct aof_part {
+        char name[AOF_NAME_MAX + 1];
+        int64_t size;
+        struct timespec modified;
+    } * parts; /* owned; those of this node */
+    size_t count, capacity;
+    char foreign[AOF_NAME_MAX + 1]; /* an increment of another node; empty: there is none */
+};
+
+static bool aof_files_list_entry(const struct aof_files *files, const char *name,
+    struct aof_listing *listing, struct error *error)
 {
-    DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    bool found = false;
-    for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
-        snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
-        found = aof_files_is_part(files, name) && aof_files_may_have_data(files, name);
+    struct stat status;
+    if (!aof_files_is_part(files, name)) {
+        if ((fnmatch("*.incr.aof", name, 0) == 0 || fnmatch("temp-*.incr", name, 0) == 0) &&
+            (files->temporary_increment == NULL || strcmp(name, files->temporary_increment) != 0))
+            snprintf(listing->foreign, sizeof listing->foreign, "%s", name);
+        return true;
     }
-    if (folder)
+    if (fstatat(files->fd, name, &status, 0) != 0)
+        return errno == ENOENT ||
+               aof_files_error(files, name, "cannot read the size of the file", error);
+    MEMORY_RESERVE(listing->parts, listing->capacity, listing->count + 1);
+    struct aof_part *part = &listing->parts[listing->count++];
+    *part = (struct aof_part){ .size = status.st_size, .modified = status.st_mtim };
+    snprintf(part->name, sizeof part->name, "%s", name);
+    return true;
+}
+
+/* The caller frees listing->parts after a success. */
+static bool aof_files_list(
+    const struct aof_files *files, struct aof_listing *listing, struct error *error)
+{
+    *listing = (struct aof_listing){ 0 };
+    int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    bool good = true;
+    int failure = folder == NULL ? errno : 0;
+    for (const struct dirent *entry; good && folder && (entry = path_next_entry(folder, &failure));)
+        good = aof_files_list_entry(files, entry->d_name, listing, error);
+    if (failure != 0)
+        error_set(error, "cannot list the directory %s/%s: %s", files->dir, files->dirname,
+            strerror(failure));
+    if (folder != NULL)
         closedir(folder);
-    return found;
+    else if (fd >= 0)
+        close(fd);
+    if (good && failure == 0)
+        return true;
+    free(listing->parts);
+    return false;
+}
+
+static const struct aof_part *aof_files_find_with_data(const struct aof_listing *listing)
+{
+    for (size_t i = 0; i < listing->count; i++)
+        if (listing->parts[i].size > EMPTY_RDB_LEN)
+            return &listing->parts[i];
+    return NULL;
+}
+
+/* The part of that name, unless the manifest lists it; or NULL. */
+static const struct aof_part *aof_files_find_unlisted(
+    const struct aof_listing *listing, const struct aof_manifest *manifest, const char *name)
+{
+    for (size_t i = 0; i < listing->count; i++)
+        if (strcmp(listing->parts[i].name, name) == 0 && !aof_manifest_has_name(manifest, name))
+            return &listing->parts[i];
+    return NULL;
 }
 
 /* Without a manifest there are no files, or only empty ones, whose manifest was never written.
  * Others would be replaced by new files of the same names. */
-static bool aof_files_check_unlisted(const struct aof_files *files, struct error *error)
+static bool aof_files_check_unlisted(
+    const struct aof_files *files, const struct aof_listing *listing, struct error *error)
 {
-    char name[AOF_NAME_MAX + 1];
-    return !aof_files_find_part(files, name) ||
+    const struct aof_part *part = aof_files_find_with_data(listing);
+    return part == NULL ||
            error_set(error,
                "the directory %s contains parts of an append-only file, such as %s, but the "
                "manifest %s.manifest is missing. Restore the manifest, or move these files aside "
                "to start without the data. If the node crashed during its first AOF rewrite, write "
                "the manifest yourself: \"file NAME seq 1 type b\" for the base file, and \"file "
                "NAME seq 1 type i\" for the incremental file",
-               files->dirname, name, files->filename);
+               files->dirname, part->name, files->filename);
 }
 
-/* Whether the directory has such a file with a seq above that of `last` (NULL: with any), and with
- * more than `size` bytes, that the manifest does not list. Writes its name. */
-static bool aof_files_find_later(const struct aof_files *files, const struct aof_manifest *manifest,
-    const struct aof_file *last, const char *suffix, int64_t size, char name[AOF_NAME_MAX + 1])
+/* An unlisted part with a seq above that of `last` (NULL: with any), and with more than `size`
+ * bytes; or NULL. */
+static const struct aof_part *aof_files_find_later(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest,
+    const struct aof_file *last, const char *suffix, int64_t size)
 {
-    DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    bool found = false;
-    for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
-        snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
-        found = aof_files_parse_seq(files, name, suffix) > (last ? last->seq : 0) &&
-                !aof_manifest_has_name(manifest, name) && aof_files_size(files, name) > size;
+    for (size_t i = 0; i < listing->count; i++) {
+        const struct aof_part *part = &listing->parts[i];
+        if (aof_files_parse_seq(files, part->name, suffix) > (last ? last->seq : 0) &&
+            !aof_manifest_has_name(manifest, part->name) && part->size > size)
+            return part;
     }
-    if (folder)
-        closedir(folder);
-    return found;
+    return NULL;
 }
 
-static bool aof_files_is_newer(const struct aof_files *files, const char *name, const char *other)
+static bool aof_files_may_be_newer(
+    const struct aof_files *files, const struct aof_part *part, const char *other)
 {
-    struct stat a, b;
-    return fstatat(files->fd, name, &a, 0) == 0 && fstatat(files->fd, other, &b, 0) == 0 &&
-           (a.st_mtim.tv_sec != b.st_mtim.tv_sec ? a.st_mtim.tv_sec > b.st_mtim.tv_sec
-                                                 : a.st_mtim.tv_nsec > b.st_mtim.tv_nsec);
+    struct stat status;
+    if (fstatat(files->fd, other, &status, 0) != 0)
+        return errno != ENOENT;
+    struct timespec a = part->modified, b = status.st_mtim;
+    return a.tv_sec != b.tv_sec ? a.tv_sec > b.tv_sec : a.tv_nsec > b.tv_nsec;
 }
 
-/* Whether an unlisted increment with data precedes a listed one. Writes its name. Before the first
- * one, it may be history that Redis has not deleted, but then it is older than the base. */
-static bool aof_files_find_skipped(
-    const struct aof_files *files, const struct aof_manifest *manifest, char name[AOF_NAME_MAX + 1])
+/* An unlisted increment with data that precedes a listed one; or NULL. Before the first one, it may
+ * be history that Redis has not deleted, but then it is older than the base. */
+static const struct aof_part *aof_files_find_skipped(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest)
 {
     const struct aof_file *base = aof_manifest_base(manifest);
     for (size_t i = 0; i < manifest->count; i++) {
         const struct aof_file *file = &manifest->files[i];
         if (file->type != AOF_INCREMENT)
             continue;
-        int64_t size = 0;
-        for (long long seq = file->seq - 1; size >= 0; seq--) {
-            snprintf(name, AOF_NAME_MAX + 1, "%s.%lld.incr.aof", files->filename, seq);
-            size =
-                seq < 1 || aof_manifest_has_name(manifest, name) ? -1 : aof_files_size(files, name);
-            if (size > 0 && (base == NULL || aof_files_is_newer(files, name, base->name)))
-                return true;
+        for (long long seq = file->seq - 1; seq >= 1; seq--) {
+            char name[AOF_NAME_MAX + 1];
+            snprintf(name, sizeof name, "%s.%lld.incr.aof", files->filename, seq);
+            const struct aof_part *part = aof_files_find_unlisted(listing, manifest, name);
+            if (part == NULL)
+                break;
+            if (part->size > 0 && (base == NULL || aof_files_may_be_newer(files, part, base->name)))
+                return part;
         }
         base = NULL;
     }
-    return false;
+    return NULL;
 }
 
 /* A manifest that has lost a line is still valid, but the file of that line would not be loaded,
  * and would be replaced by a new one of the same name. A later base is what a rewrite leaves if it
  * is killed just before it writes the manifest. A first rewrite leaves an increment with it, and no
  * client was told that those writes are saved. */
-static bool aof_files_check_complete(
-    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+static const struct aof_part *aof_files_find_omitted(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest)
 {
-    char name[AOF_NAME_MAX + 1];
     const struct aof_file *base = aof_manifest_base(manifest);
-    bool has_later_base =
-        aof_files_find_later(files, manifest, base, ".base.rdb", EMPTY_RDB_LEN, name) ||
-        aof_files_find_later(files, manifest, base, ".base.aof", EMPTY_RDB_LEN, name);
-    bool is_complete =
-        has_later_base ? base != NULL
-                       : !aof_files_find_later(files, manifest,
-                             aof_manifest_last_increment(manifest), ".incr.aof", SELECT_MAX, name);
-    if (base == NULL && aof_files_size(files, files->filename) > 0 &&
-        !aof_manifest_has_name(manifest, files->filename)) {
-        snprintf(name, sizeof name, "%s", files->filename);
-        is_complete = false;
-    }
-    return (is_complete && !aof_files_find_skipped(files, manifest, name)) ||
+    const struct aof_part *part = aof_files_find_unlisted(listing, manifest, files->filename);
+    if (base == NULL && part != NULL && part->size > 0)
+        return part;
+    part = aof_files_find_later(files, listing, manifest, base, ".base.rdb", EMPTY_RDB_LEN);
+    if (part == NULL)
+        part = aof_files_find_later(files, listing, manifest, base, ".base.aof", EMPTY_RDB_LEN);
+    if (part == NULL)
+        part = aof_files_find_later(files, listing, manifest, aof_manifest_last_increment(manifest),
+            ".incr.aof", SELECT_MAX);
+    else if (base != NULL)
+        part = NULL;
+    return part != NULL ? part : aof_files_find_skipped(files, listing, manifest);
+}
+
+static bool aof_files_check_complete(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest, struct error *error)
+{
+    const struct aof_part *part = aof_files_find_omitted(files, listing, manifest);
+    return part == NULL ||
            error_set(error,
                "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "
                "manifest, or move the file away to start without its data",
-               files->dirname, name, files->filename);
+               files->dirname, part->name, files->filename);
 }
 
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
@@ -383,7 +449,7 @@ static bool aof_files_check_history(
     const struct aof_file *orphan = base == NULL                          ? increment
                                     : aof_manifest_base(manifest) == NULL ? base
                                                                           : NULL;
-    return orphan == NULL || aof_files_size(files, orphan->name) <= 0 ||
+    return orphan == NULL || !aof_files_may_exceed(files, orphan->name, 0) ||
            error_set(error,
                "the manifest %s.manifest lists %s/%s as history (type h), but it is unclear "
                "whether a rewrite has replaced that file. Restore the manifest, or move the file "
@@ -404,33 +470,13 @@ static bool aof_files_check_temporary(
                files->dirname, name, files->filename);
 }
 
-/* The checks of the manifest would mistake a file that can't be examined for a missing one. */
-static bool aof_files_check_listing(const struct aof_files *files, struct error *error)
-{
-    int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
-    bool good = true;
-    int failure = folder == NULL ? errno : 0;
-    for (const struct dirent *entry; good && folder && (entry = path_next_entry(folder, &failure));)
-        if (aof_files_is_part(files, entry->d_name) && aof_files_size(files, entry->d_name) < 0 &&
-            errno != ENOENT)
-            good = aof_files_error(files, entry->d_name, "cannot read the size of the file", error);
-    if (failure != 0)
-        good = error_set(error, "cannot list the directory %s/%s: %s", files->dir, files->dirname,
-            strerror(failure));
-    if (folder != NULL)
-        closedir(folder);
-    else if (fd >= 0)
-        close(fd);
-    return good;
-}
-
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     *manifest = (struct aof_manifest){ 0 };
     if (files->fd < 0)
         return true;
-    if (!aof_files_check_listing(files, error))
+    struct aof_listing listing;
+    if (!aof_files_list(files, &listing, error))
         return false;
     char *name = aof_files_manifest_name(files);
     struct buffer text = { 0 };
@@ -438,7 +484,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
     bool is_missing = fd < 0 && errno == ENOENT;
     bool good = is_missing || (fd >= 0 && aof_files_read_whole(fd, &text));
     if (is_missing) {
-        good = aof_files_check_unlisted(files, error);
+        good = aof_files_check_unlisted(files, &listing, error);
     } else if (!good) {
         aof_files_error(files, name, "cannot read the manifest", error);
     } else if (!aof_manifest_parse(buffer_bytes(&text), manifest, error)) {
@@ -446,7 +492,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
             "the manifest %s/%s is damaged; restore it, or move it and its files away to start "
             "without the data",
             files->dirname, name);
-    } else if (!aof_files_check_complete(files, manifest, error) ||
+    } else if (!aof_files_check_complete(files, &listing, manifest, error) ||
                !aof_files_check_temporary(files, manifest, error) ||
                !aof_files_check_history(files, manifest, error)) {
         aof_manifest_free(manifest);
@@ -457,6 +503,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
         close(fd);
     buffer_free(&text);
     free(name);
+    free(listing.parts);
     return good;
 }
 
@@ -469,34 +516,16 @@ bool aof_files_read_once(
 }
 
 /* Whether the directory has a part with data, or the manifest lists such a file of any name. */
-static bool aof_files_have_data(struct aof_files *files)
+static bool aof_files_have_data(struct aof_files *files, const struct aof_listing *listing)
 {
-    char part[AOF_NAME_MAX + 1];
     struct aof_manifest manifest;
-    if (aof_files_find_part(files, part) || !aof_files_read(files, &manifest, NULL))
+    if (aof_files_find_with_data(listing) != NULL || !aof_files_read(files, &manifest, NULL))
         return true;
     bool found = false;
     for (size_t i = 0; i < manifest.count; i++)
-        found |= aof_files_may_have_data(files, manifest.files[i].name);
+        found |= aof_files_may_exceed(files, manifest.files[i].name, EMPTY_RDB_LEN);
     aof_manifest_free(&manifest);
     return found;
-}
-
-/* Fails if the directory has another node's incremental file: a rename would hide that AOF. */
-static bool aof_files_check_unshared(const struct aof_files *files, struct error *error)
-{
-    int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
-    bool good = folder || error_set(error, "%s", strerror(errno));
-    for (struct dirent *entry; good && folder && (entry = readdir(folder)) != NULL;) {
-        const char *name = entry->d_name;
-        if ((fnmatch("*.incr.aof", name, 0) == 0 || fnmatch("temp-*.incr", name, 0) == 0) &&
-            !aof_files_is_part(files, name) && strcmp(name, files->temporary_increment) != 0)
-            good = error_set(error, "it also contains %s, which may belong to another node", name);
-    }
-    if (folder)
-        closedir(folder);
-    return good;
 }
 
 bool aof_files_keep_unread(
@@ -508,12 +537,20 @@ bool aof_files_keep_unread(
         return true;
     if (!aof_files_enter(files, false, error))
         return false;
-    if (files->fd < 0 || !aof_files_have_data(files))
+    if (files->fd < 0)
         return true;
+    struct aof_listing listing;
+    if (!aof_files_list(files, &listing, error))
+        return false;
+    bool has_data = aof_files_have_data(files, &listing);
+    free(listing.parts);
+    if (!has_data)
+        return true;
+    if (listing.foreign[0] != '\0') /* a rename would hide that node's AOF */
+        error_set(&why, "it also contains %s, which may belong to another node", listing.foreign);
     snprintf(
         name, AOF_NAME_MAX + 1, "%.230s.replaced-%lld", files->dirname, (long long)clock_unix_ms());
-    if (!aof_files_check_unshared(files, &why) ||
-        renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
+    if (why.text[0] != '\0' || renameat(files->dir_fd, files->dirname, files->dir_fd, name) != 0)
         return error_set(error,
             "cannot rename the directory %s/%s, whose append-only file was not loaded at startup: "
             "%s. Move %s.manifest and the files that it lists to another directory, and try again",
@@ -623,7 +660,7 @@ static bool aof_files_need_upgrade(struct aof_files *files, const struct aof_man
         return true;
     return manifest->count == 1 && manifest->files[0].type == AOF_BASE &&
            strcmp(manifest->files[0].name, files->filename) == 0 &&
-           aof_files_size(files, files->filename) < 0;
+           aof_files_size(files, files->filename) < 0 && errno == ENOENT;
 }
 
 bool aof_files_find_old(struct aof_files *files, bool *found, struct error *error)
