@@ -64,8 +64,10 @@ Test(io_errors, do_not_hide_the_parts_of_an_aof_without_a_manifest)
     struct node *node = start_node("appendonly yes\n");
     node_stop(node);
     cr_assert_eq(remove(node_path(node, "appendonlydir/appendonly.aof.manifest")), 0);
-    for (int i = 0; !node_log_has(node, "is missing"); i++)
-        expect_refusal(node, (struct bad_host){ .failing = "readdir *", .successes = i }, "");
+    for (int i = 0; i < 25; i++)
+        expect_refusal(
+            node, (struct bad_host){ .failing = "readdir *", .successes = i }, "appendonlydir");
+    cr_expect(node_log_has(node, "is missing"));
 }
 
 Test(io_errors, do_not_make_config_rewrite_start_from_an_empty_file)

@@ -12,9 +12,11 @@ struct bad_host {
     int64_t resident_pages; /* of the server; 0: as many as there are */
     int64_t bus_is_cut;     /* no connection to a cluster bus works */
     int64_t lookup_s;       /* until a name is not found */
-    /* Calls fail with EIO if "FUNCTION FILE" matches this pattern, except for the first few. */
+    /* Calls fail with EIO if "FUNCTION FILE" matches this pattern, except for the first few.
+     * "writev DATA" fails only after it has sent the data, so that the reply is lost. */
     char failing[64];
     int64_t successes;
+    int64_t failures; /* after this many, the calls succeed again; 0: never */
 };
 
 /* Servers started between bad_host_begin and bad_host_end run on this host. The host may change

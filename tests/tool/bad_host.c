@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -67,8 +68,25 @@ static bool bad_host_fails(const char *function, const char *file)
     snprintf(call, sizeof call, "%s %s", function, file);
     if (fnmatch((const char *)bad_host->failing, call, 0) != 0 || matches++ < bad_host->successes)
         return false;
+    if (bad_host->failures > 0 && matches > bad_host->successes + bad_host->failures)
+        return false;
     errno = EIO;
     return true;
+}
+
+ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    char start[400];
+    ssize_t written = syscall(SYS_writev, fd, parts, count);
+    if (written <= 0)
+        return written;
+    snprintf(start, sizeof start, "%.*s", (int)parts[0].iov_len, (const char *)parts[0].iov_base);
+    return bad_host_fails("writev", start) ? -1 : written;
+}
+
+ssize_t pread(int fd, void *buffer, size_t size, off_t offset)
+{
+    return bad_host_fails("pread", "") ? -1 : syscall(SYS_pread64, fd, buffer, size, offset);
 }
 
 int fdatasync(int fd)
