@@ -47,6 +47,22 @@ void step_failover_fail(struct operation *operation, const char *why)
         step_node_name(operation, step->node), step_node_name(operation, step->peer), why);
 }
 
+/* The replica may have received the order, but doesn't answer. */
+static void step_failover_fail_undecided(struct operation *operation, const char *error)
+{
+    const struct plan_step *step = step_current(operation);
+    step_end(operation, OPERATION_FAILED,
+        "%s may or may not have taken over from %s (%.200s). Run slotctl check before you start or "
+        "stop either node",
+        step_node_name(operation, step->node), step_node_name(operation, step->peer), error);
+}
+
+/* Whether CLUSTER FAILOVER was refused because the node is a primary. */
+static bool step_failover_is_promoted(const char *refusal)
+{
+    return refusal != NULL && strstr(refusal, "to a replica") != NULL;
+}
+
 /* Returns whether the error is BUSY, and the operation has ended. */
 static bool step_failover_stop_for_script(struct operation *operation, const char *error)
 {
@@ -121,11 +137,11 @@ static void step_failover_on_role(
             step_failover_ping_primary(operation, step_failover_on_pinged);
         else
             step_failover_order(operation);
+    } else if (waited >= LIMIT_MS && error != NULL) {
+        step_failover_fail_undecided(operation, error);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail(
-            operation, error != NULL ? error
-                                     : "the majority of primaries didn't vote for it, or the "
-                                       "primary refused or didn't answer in time; see their logs");
+        step_failover_fail(operation, "the majority of primaries didn't vote for it, or the "
+                                      "primary refused or didn't answer in time; see their logs");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -138,17 +154,20 @@ static void step_failover_ask_role(struct operation *operation)
         step_failover_on_role, NULL, &role, 1);
 }
 
-/* A replica that has just lost its bus link to the primary says that the primary is down. */
+/* A replica that has just lost its bus link to the primary says that the primary is down. An order
+ * whose reply was lost has been repeated, and the first may have succeeded. */
 static void step_failover_on_ordered(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     int64_t waited = client_now() - operation->step_started;
-    if (reply_is_ok(reply)) {
+    if (reply_is_ok(reply) || step_failover_is_promoted(error)) {
         step_log(operation, "asked %s to take over", step_node_name(operation, node));
         step_failover_ask_role(operation);
     } else if (waited < LINK_MS && error != NULL && strstr(error, "Master is down") != NULL) {
         operation->waiting--;
         step_later(operation, REFUSED_MS, step_failover_order);
+    } else if (reply == NULL && !step_request_is_busy(error)) {
+        step_failover_fail_undecided(operation, error);
     } else {
         step_failover_fail(operation, error != NULL ? error : "unexpected reply");
     }
@@ -247,8 +266,7 @@ static void step_failover_on_refreshed(
     redisReply *order = reply->element[1];
     const char *refusal = reply_is_error(order) ? order->str : NULL;
     snprintf(slot, sizeof slot, "%u", (unsigned)(uintptr_t)context);
-    if (reply_is_ok(reply->element[0]) && refusal != NULL &&
-        strstr(refusal, "to a replica") != NULL)
+    if (reply_is_ok(reply->element[0]) && step_failover_is_promoted(refusal))
         step_ask_words(
             operation, node, step_failover_on_restored, NULL, "CLUSTER", "ADDSLOTS", slot, NULL);
     else
