@@ -4,6 +4,7 @@
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
+#include "console/model/poll.h"
 #include "console/model/slot_load.h"
 #include <stdlib.h>
 
@@ -50,11 +51,30 @@ bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes)
     return true;
 }
 
+static bool cli_count_has_failed(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->strays_unknown || model->nodes[i]->hidden_keys_unknown)
+            return true;
+    return false;
+}
+
+/* A count may have failed because a connection was closed. Lasting causes have their own
+ * findings. */
 bool cli_count_keys_elsewhere(struct cli *cli)
 {
-    bool done = false;
-    return cli_count_finish(cli,
-        model_key_count_start_elsewhere(cli->model, SIZE_MAX, cli_count_on_done, &done), &done);
+    int64_t started = client_now();
+    for (int tries = 1;; tries++) {
+        bool done = false;
+        if (!cli_count_finish(cli,
+                model_key_count_start_elsewhere(cli->model, SIZE_MAX, cli_count_on_done, &done),
+                &done))
+            return false;
+        if (tries == TRIES || !cli_count_has_failed(cli->model) ||
+            client_now() - started > FRESH_MS)
+            return true;
+        model_poll_refresh(cli->model, NULL);
+    }
 }
 
 void cli_count_keys_at_risk(struct cli *cli)

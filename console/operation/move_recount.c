@@ -53,6 +53,7 @@ struct move_recount {
     struct model_slot slots[SLOT_COUNT]; /* of the model in step 1 */
     int32_t slot_keys[SLOT_COUNT];       /* the same */
     uint64_t reorderings;                /* the same */
+    int64_t counted_at;                  /* client_now() at the start of step 3 */
     struct model_key_count *count;       /* NULL: none is running */
     struct client_node *connection;      /* owned; to the node that is asked in step 2 */
     int asked;                           /* the ends, and then the nodes of the model */
@@ -285,7 +286,8 @@ static bool move_recount_is_incomplete(const struct move_recount *recount)
     const struct model *model = recount->model;
     for (int i = 0; i < (int)model->node_count; i++)
         if ((recovery_find_last_copy(model, i) != MODEL_NOBODY ||
-                model->nodes[i]->hidden_keys_unknown) &&
+                model->nodes[i]->hidden_keys_unknown ||
+                model->nodes[i]->strays_at < recount->counted_at) &&
             move_recount_is_involved(recount, i))
             return true;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -374,6 +376,7 @@ static void move_recount_count_all(struct move_recount *recount)
     for (int i = 0; i < (int)model->node_count; i++)
         if (move_recount_is_involved(recount, i))
             primaries[count++] = i;
+    recount->counted_at = client_now();
     recount->count =
         model_key_count_start_at(model, primaries, count, move_recount_on_all_keys, recount);
     free(primaries);

@@ -16,3 +16,19 @@ Test(console_io_errors, a_takeover_succeeds_although_its_reply_is_lost, CASE_TES
     cr_expect_eq(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port), 0, "%s",
         slotctl_output);
 }
+
+/* The first primary has a key in slot 15495, which belongs to the second. */
+Test(console_io_errors, a_failed_count_is_repeated, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
+    struct node *holder = cluster->nodes[0];
+    node_expect(holder, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(cluster->nodes[1]));
+    node_expect(holder, "OK", "ASKING");
+    node_expect(holder, "OK", "SET a value");
+    node_expect(holder, "OK", "CLUSTER SETSLOT 15495 STABLE");
+    bad_host_begin(
+        (struct bad_host){ .failing = "writev *\n15495\r*", .successes = 1, .failures = 1 });
+    cr_expect(
+        slotctl_finds(scratch_printf("-p %d", node_port(holder)), "keys-elsewhere", "warning", ""),
+        "%s", slotctl_output);
+}

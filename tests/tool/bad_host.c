@@ -23,6 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { DATA_MAX = 20000 }; /* bytes of a write that are matched */
+
 static const volatile struct bad_host *bad_host = &(const struct bad_host){ 0 };
 
 __attribute__((constructor)) static void bad_host_open(void)
@@ -62,7 +64,7 @@ time_t time(time_t *copy)
 static bool bad_host_fails(const char *function, const char *file)
 {
     static _Atomic int64_t matches;
-    char call[512];
+    char call[DATA_MAX + 16];
     if (bad_host->failing[0] == '\0')
         return false;
     snprintf(call, sizeof call, "%s %s", function, file);
@@ -76,11 +78,14 @@ static bool bad_host_fails(const char *function, const char *file)
 
 ssize_t writev(int fd, const struct iovec *parts, int count)
 {
-    char start[400];
+    char start[DATA_MAX];
+    size_t len = 0;
     ssize_t written = syscall(SYS_writev, fd, parts, count);
     if (written <= 0)
         return written;
-    snprintf(start, sizeof start, "%.*s", (int)parts[0].iov_len, (const char *)parts[0].iov_base);
+    for (int i = 0; i < count && len < sizeof start; i++)
+        len += (size_t)snprintf(start + len, sizeof start - len, "%.*s", (int)parts[i].iov_len,
+            (const char *)parts[i].iov_base);
     return bad_host_fails("writev", start) ? -1 : written;
 }
 
