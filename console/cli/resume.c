@@ -89,6 +89,10 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     return object;
 }
 
+#define RESUME_DAMAGED                                                                             \
+    "the file of operation %u is damaged, so it can't be resumed. If slots were left open, "       \
+    "slotctl fix closes them"
+
 static int resume_list(struct cli *cli, const struct operation_entries *entries)
 {
     if (entries->error.text[0] != '\0')
@@ -113,10 +117,7 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
     else if (entries->damaged == 0)
         cli_print(cli, "no operation was interrupted\n");
     if (entries->damaged != 0)
-        cli_print(cli,
-            "the file of operation %u is damaged, so it can't be resumed. If slots were left open, "
-            "slotctl fix closes them\n",
-            entries->damaged);
+        cli_print(cli, RESUME_DAMAGED "\n", entries->damaged);
     return CLI_DONE;
 }
 
@@ -344,6 +345,10 @@ static int resume_one(
     for (size_t i = 0; i < entries->count; i++)
         if (entries->items[i].number == number)
             entry = &entries->items[i];
+    if (entry == NULL && entries->error.text[0] != '\0')
+        return cli_fail(cli, CLI_PROBLEM, "%s", entries->error.text);
+    if (entry == NULL && entries->damaged == number)
+        return cli_fail(cli, CLI_PROBLEM, RESUME_DAMAGED, entries->damaged);
     if (entry == NULL)
         return cli_fail(cli, CLI_PROBLEM,
             "there is no interrupted operation %lld in this cluster; it may have been finished or "

@@ -100,6 +100,17 @@ static void findings_find_damaged_state(
         model->damaged_file);
 }
 
+static void findings_find_unreadable_state(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    if (model->state_error.text[0] == '\0')
+        return;
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
+        "lost or endangered keys may go unreported: %s", model->state_error.text);
+    finding->once = true;
+    finding_advise(finding, "check the permissions and the disk of slotctl's state directory");
+}
+
 /* Shown until a replica takes over, or keys-lost is reported. */
 static void findings_find_missing_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -497,6 +508,8 @@ const struct finding_row findings_of_data[] = {
     { "no-snapshot", FINDING_NOTE, 0, findings_find_no_snapshot,
         "nothing, unless this primary stops without saving", FINDING_AT_NODE },
     { "state-damaged", FINDING_WARNING, 0, findings_find_damaged_state,
+        "nothing, unless keys were lost", FINDING_IN_KEYS },
+    { "state-unreadable", FINDING_WARNING, 0, findings_find_unreadable_state,
         "nothing, unless keys were lost", FINDING_IN_KEYS },
     { "keys-saved", FINDING_NOTE, 0, findings_find_saved_keys, "possibly missing keys",
         FINDING_AT_NODE },

@@ -220,10 +220,12 @@ static bool interrupted_left_unsynced(
            strcmp(id, node->id.text) == 0 && (run_id == NULL || strcmp(run_id, node->run_id) != 0);
 }
 
-void interrupted_mark_unsynced(struct model *model)
+void interrupted_mark_unsynced(struct model *model, struct error *unreadable)
 {
     struct operation_entries entries;
     operation_file_read_all(&entries);
+    if (entries.error.text[0] != '\0')
+        error_set(unreadable, "%s", entries.error.text);
     for (size_t n = 0; n < model->node_count; n++) {
         model->nodes[n]->unsynced_by = 0;
         for (size_t i = 0; i < entries.count; i++)

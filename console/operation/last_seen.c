@@ -537,7 +537,7 @@ static bool last_seen_merge(struct model *model, bool reports, const struct mode
     state_file_unlock(lock);
     json_decref(all);
     last_seen_mark_nodes(model, &losses);
-    interrupted_mark_unsynced(model);
+    interrupted_mark_unsynced(model, lock >= 0 ? &model->state_error : NULL);
     state_file_find_damaged(losses.dismissed, model->damaged_file, sizeof model->damaged_file);
     if (reports) {
         last_seen_report(&model->log, &losses);
@@ -575,7 +575,6 @@ void last_seen_save_abandoned(
 bool last_seen_check_readable(const struct model *model, struct error *error)
 {
     return model->state_error.text[0] == '\0' ||
-           error_set(error,
-               "%s. That file may show that keys are at risk, so make it readable first",
+           error_set(error, "%s. It may show that keys are at risk, so make it readable first",
                model->state_error.text);
 }

@@ -183,15 +183,21 @@ static bool operation_file_parse(
     return false;
 }
 
+/* Sets errno if it fails: EBADMSG for a damaged file. */
 static bool operation_file_read(int fd, struct operation_entry *entry, off_t *state_at)
 {
     struct stat stat;
-    if (fstat(fd, &stat) != 0 || !S_ISREG(stat.st_mode) || stat.st_size > FILE_MAX)
+    if (fstat(fd, &stat) != 0)
+        return false;
+    errno = EBADMSG;
+    if (!S_ISREG(stat.st_mode) || stat.st_size > FILE_MAX)
         return false;
     char *text = memory_alloc((size_t)stat.st_size + 1);
     ssize_t len = pread(fd, text, (size_t)stat.st_size, 0);
+    int reason = len < 0 ? errno : EBADMSG;
     bool good = len > 0 && operation_file_parse(text, (size_t)len, entry, state_at);
     free(text);
+    errno = reason;
     return good;
 }
 
@@ -227,14 +233,16 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
         int fd = operation_file_open(folder, entry.number, O_RDONLY);
         if (fd >= 0 && operation_file_read(fd, &entry, &state_at)) {
             entry.running = flock(fd, LOCK_SH | LOCK_NB) != 0;
+            if (entry.running && errno != EWOULDBLOCK)
+                operation_file_fail_scan(entries);
             MEMORY_RESERVE(entries->items, entries->capacity, entries->count + 1);
             entries->items[entries->count++] = entry;
-        } else if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
-            operation_file_fail_scan(entries);
-        } else if (fd >= 0 || errno != ENOENT) {
+        } else if (errno == EBADMSG || errno == EACCES || errno == ELOOP || errno == ENXIO) {
             entries->damaged = entry.number;
             if (told != NULL)
                 operation_file_set_aside(folder, entry.number, told);
+        } else if (errno != ENOENT) {
+            operation_file_fail_scan(entries);
         }
         if (fd >= 0)
             close(fd);
@@ -247,17 +255,28 @@ static void operation_file_scan(int folder, struct operation_entries *entries, s
         qsort(entries->items, entries->count, sizeof *entries->items, operation_file_compare);
 }
 
-void operation_file_read_all(struct operation_entries *entries)
+static void operation_file_try_reading_all(struct operation_entries *entries)
 {
     struct error error;
     char path[PATH_MAX];
     *entries = (struct operation_entries){ 0 };
-    if (!state_file_path("operations", path, sizeof path, &error) || access(path, F_OK) != 0)
+    if (!state_file_path("operations", path, sizeof path, &error) ||
+        (access(path, F_OK) != 0 && errno != EIO && errno != ENOMEM))
         return;
     int folder = operation_file_enter_folder(&entries->error);
     if (folder >= 0) {
         operation_file_scan(folder, entries, NULL);
         close(folder);
+    }
+}
+
+/* Most callers only search the entries. An error that persists is reported as state-unreadable. */
+void operation_file_read_all(struct operation_entries *entries)
+{
+    operation_file_try_reading_all(entries);
+    if (entries->error.text[0] != '\0') {
+        operation_file_free_all(entries);
+        operation_file_try_reading_all(entries);
     }
 }
 

@@ -32,3 +32,18 @@ Test(console_io_errors, a_failed_count_is_repeated, CASE_TEST)
         slotctl_finds(scratch_printf("-p %d", node_port(holder)), "keys-elsewhere", "warning", ""),
         "%s", slotctl_output);
 }
+
+Test(console_io_errors, an_unreadable_operation_is_reported_and_kept, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    const char *options = scratch_printf("-p %d --yes", cluster_first_port(cluster));
+    cr_assert_eq(slotctl("%s rolling --at replicas false", options), 1, "%s", slotctl_output);
+    bad_host_begin((struct bad_host){ .failing = "pread *" });
+    cr_expect(slotctl_finds(options, "state-unreadable", "warning", ""), "%s", slotctl_output);
+    cr_expect(slotctl("%s resume 1", options) == 1 && slotctl_printed("can't read"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("%s rolling --at replicas true", options), 1, "%s", slotctl_output);
+    bad_host_change((struct bad_host){ .failing = "pread *", .failures = 1 });
+    slotctl("resume --all");
+    cr_expect(slotctl_printed("(1 left)"), "%s", slotctl_output);
+}
