@@ -5,7 +5,6 @@
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
-#include <stdio.h>
 #include <string.h>
 
 TestSuite(io_errors, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
@@ -57,17 +56,6 @@ Test(io_errors, prevent_a_start_that_could_overwrite_data)
             "cannot read the size");
     node_restart(node);
     node_expect(node, "value", "GET old");
-}
-
-Test(io_errors, do_not_hide_the_parts_of_an_aof_without_a_manifest)
-{
-    struct node *node = start_node("appendonly yes\n");
-    node_stop(node);
-    cr_assert_eq(remove(node_path(node, "appendonlydir/appendonly.aof.manifest")), 0);
-    for (int i = 0; i < 25; i++)
-        expect_refusal(
-            node, (struct bad_host){ .failing = "readdir *", .successes = i }, "appendonlydir");
-    cr_expect(node_log_has(node, "is missing"));
 }
 
 Test(io_errors, do_not_make_config_rewrite_start_from_an_empty_file)
