@@ -22,7 +22,7 @@ static bool down_check_node(
     const struct model *model, int node, const char *dir, uint16_t port, struct error *error)
 {
     const struct model_node *its = model->nodes[node];
-    if (its->contact == MODEL_PORT_CLOSED)
+    if (its->contact == MODEL_PORT_CLOSED && local_find_process(dir, port) == 0)
         return up_check_restart(model, &its->address, dir, port, error);
     if (model_node_is_loading(its) || its->contact == MODEL_SCRIPT_RUNS ||
         its->figures.busy_script[0] != '\0')
@@ -36,12 +36,13 @@ static bool down_check_node(
     if (!finding_has_figures(its) && appendonly[0] == '\0')
         return error_set(error,
             "node %u refuses INFO and CONFIG GET, so its append-only file may be outdated", port);
-    if ((its->figures.aof == MODEL_AOF_OFF || strcmp(appendonly, "no") == 0) &&
-        local_may_enable_aof(dir, port))
+    bool is_off =
+        appendonly[0] != '\0' ? strcmp(appendonly, "no") == 0 : its->figures.aof == MODEL_AOF_OFF;
+    if (is_off && local_may_enable_aof(dir, port))
         return error_set(error,
-            "node %u is running with appendonly no, but its node.conf has yes, so a restart would "
-            "lose its latest writes. First run: %s config set appendonly no --rewrite",
-            port, finding_command(model, its).text);
+            "node %u is running with appendonly no, but its node.conf may have yes, so a restart "
+            "could lose its latest writes. First put \"appendonly no\" at the end of that file",
+            port);
     if ((!finding_has_figures(its) || appendonly[0] == '\0') && !local_has_aof(dir, port))
         return error_set(error,
             "node %u has no append-only file that slotctl can find, and can't be told to save, "

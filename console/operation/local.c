@@ -136,20 +136,27 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
 enum { VALUE_MAX = 64 };
 
 /* Writes the first word of the directive's last value in node.conf, without quotes, to `value`,
- * which has VALUE_MAX bytes and is unchanged if there is none. False: the file can't be read. */
+ * which has VALUE_MAX bytes and is unchanged if there is none. False: the file can't be read, or
+ * includes another one that may override that value. */
 static bool local_read_setting(const char *dir, uint16_t port, const char *directive, char *value)
 {
     char path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
     FILE *file = local_path(dir, port, "node.conf", path, NULL) ? fopen(path, "re") : NULL;
     if (file == NULL)
         return false;
+    bool is_final = true;
     while (fgets(line, sizeof line, file) != NULL) {
         char name[32], word[VALUE_MAX];
-        if (sscanf(line, "%31s%*[ \t\"]%63[^ \t\r\n\"]", name, word) == 2 &&
-            bytes_is(bytes_of(name), directive))
+        if (sscanf(line, "%31s%*[ \t\"]%63[^ \t\r\n\"]", name, word) != 2)
+            continue;
+        if (bytes_is(bytes_of(name), directive)) {
             memcpy(value, word, sizeof word);
+            is_final = true;
+        } else if (bytes_is(bytes_of(name), "include")) {
+            is_final = false;
+        }
     }
-    bool is_read = !ferror(file);
+    bool is_read = is_final && !ferror(file);
     fclose(file);
     return is_read;
 }
@@ -158,7 +165,7 @@ uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
 {
     char value[VALUE_MAX] = "";
     uint64_t number;
-    if (!local_read_setting(dir, port, tls ? "tls-port" : "port", value))
+    if (!local_read_setting(dir, port, tls ? "tls-port" : "port", value) && value[0] == '\0')
         return port;
     return number_parse_unsigned(bytes_of(value), &number) ? (uint16_t)number : tls ? 0 : port;
 }
@@ -240,8 +247,7 @@ static pid_t local_read_pid(const char *dir, uint16_t port)
                                                                                     : 0;
 }
 
-/* The process of the pidfile, if its working directory is the folder; else 0. */
-static pid_t local_find_process(const char *dir, uint16_t port)
+pid_t local_find_process(const char *dir, uint16_t port)
 {
     char link[64], cwd[LOCAL_PATH_MAX], folder[LOCAL_PATH_MAX];
     pid_t pid = local_read_pid(dir, port);

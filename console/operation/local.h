@@ -7,6 +7,7 @@
 #include "console/client/client.h"
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 enum { LOCAL_PATH_MAX = 1024, LOCAL_NODES_MAX = 100 };
 
@@ -25,7 +26,9 @@ bool local_certificates_create(const char *dir, struct error *error);
 /* The tls-port or the port in DIR/PORT/node.conf, which `slotctl tls` and the user may have changed.
  * 0: it has none of this kind. PORT if there is no such file yet. */
 uint16_t local_client_port(const char *dir, uint16_t port, bool tls);
-/* Whether its node.conf has appendonly yes, or can't be read. */
+/* The process of its pidfile, if that runs in the node's directory; otherwise 0. */
+pid_t local_find_process(const char *dir, uint16_t port);
+/* Whether its node.conf has appendonly yes, can't be read, or leaves that to an included file. */
 bool local_may_enable_aof(const char *dir, uint16_t port);
 /* Whether appendonly is enabled there, and the manifest of the append-only file exists. */
 bool local_has_aof(const char *dir, uint16_t port);

@@ -109,7 +109,8 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
         slotctl("-p %d config set save '' --rewrite --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d config set appendonly no --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf has yes"),
+    cr_expect(
+        slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf may have yes"),
         "%s", slotctl_output);
     shell_run(20000, NULL, "redis-cli -p %d CONFIG SET requirepass secret", port);
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("can't check"), "%s",
@@ -117,10 +118,17 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
     shell_run(20000, NULL, "redis-cli -p %d -a secret CONFIG SET requirepass ''", port);
     slotctl("-p %d --yes call ACL SETUSER blind on '>secret' +@all -info", port);
     cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
-                  slotctl_printed("its node.conf has yes"),
+                  slotctl_printed("its node.conf may have yes"),
         "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "echo include /dev/null >>nodes/%d/node.conf", port);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
+    shell_run(20000, NULL, "echo appendonly no >>nodes/%d/node.conf", port);
+    shell_run(20000, NULL, "redis-cli -p %d CONFIG SET bind 127.0.0.2", port + 1);
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("can't check"), "%s",
+        slotctl_output);
+    shell_run(20000, NULL, "redis-cli -h 127.0.0.2 -p %d CONFIG SET bind 127.0.0.1", port + 1);
     slotctl("-p %d --yes call ACL SETUSER blind +info -config", port); /* it would send SIGTERM */
     cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
                   slotctl_printed("no node was stopped"),
