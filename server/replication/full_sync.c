@@ -269,7 +269,8 @@ static void full_sync_report_unloaded(void)
     data_set_check_rdb(unloaded_path, false, &keys, &ignored);
     rdb_copy_note(unloaded_path, keys, origin.id, origin.offset);
     log_write(LOG_WARNING,
-        "A snapshot was received from the primary but not loaded. It has been kept as %s",
+        "A snapshot from the primary may have keys that the other files lack. It has been kept as "
+        "%s",
         unloaded_path);
 }
 
@@ -383,8 +384,8 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
             path = unloaded_path;
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
-        /* A shutdown that has found the append-only file off doesn't wait for its rewrite. */
-        bool may_stay_unsaved = pause_is_for(PAUSE_SHUTDOWN) && config_is(CONFIG_APPENDONLY);
+        /* A shutdown that began during the load may not save the new data. */
+        bool may_stay_unsaved = pause_is_for(PAUSE_SHUTDOWN);
         is_kept = path == unloaded_path && (result == FULL_SYNC_UNLOADED || may_stay_unsaved ||
                                                (result != FULL_SYNC_DONE && is_last_attempt));
     }
