@@ -547,12 +547,13 @@ static void follow_show(struct import_follow *follow, int64_t lag_ms)
 static bool follow_has_running_script(struct import_follow *follow)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("clients") }, info;
-    struct error ignored; /* the next round reports a source that doesn't answer */
+    struct error ignored; /* the next round reconnects, or reports the error */
     bool runs = false;
     for (size_t i = 0; i < follow->source_count && !runs; i++) {
         import_open_source(follow->import, &follow->sources[i].address, 0);
         redisReply *reply = client_node_ask(follow->import->source, argv, 2, 0, &ignored);
-        runs = reply_text(reply, &info) && reply_field_number(info, "slow_scripts", 0) > 0;
+        runs = reply == NULL ||
+               (reply_text(reply, &info) && reply_field_number(info, "slow_scripts", 0) > 0);
         freeReplyObject(reply);
     }
     return runs;

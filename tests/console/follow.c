@@ -1,5 +1,6 @@
 /* slotctl import --follow: the cluster ends with exactly the data of a source that clients were
  * writing to, and keeps its keys when the source loses them. */
+#include "tests/support/bad_host.h"
 #include "tests/support/file.h"
 #include "tests/support/random_commands.h"
 #include "tests/support/raw.h"
@@ -460,7 +461,9 @@ Test(console_follow, waits_for_a_script_that_is_still_running, CASE_TEST)
     struct client *client = client_open(node_port(source));
     start_single_target();
     node_expect(source, "OK", "SET key old");
+    bad_host_begin((struct bad_host){ .failing = "writev *INFO*clients*", .failures = 1 });
     start_import(source, "");
+    bad_host_end();
     wait_until_following();
     cr_assert(
         client_queue(client, "EVAL %s 1 late",
