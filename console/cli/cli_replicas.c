@@ -29,7 +29,7 @@ int64_t cli_replicas_count_missing(struct cli *cli, const struct node_id *replic
         struct bytes argv[] = { BYTES("INFO") }, info;
         struct error error;
         redisReply *reply =
-            client_node_ask(cli_connection(cli, &addresses[comparison.asks_replica]), argv, 1,
+            client_node_query(cli_connection(cli, &addresses[comparison.asks_replica]), argv, 1,
                 cli_request_ms(cli), &error);
         asks = reply != NULL && !reply_is_error(reply) && reply_text(reply, &info) &&
                key_comparison_add(&comparison, info, client_now());
@@ -45,7 +45,7 @@ bool cli_replicas_ask_position(
     struct model_figures figures = { 0 };
     struct error error;
     redisReply *reply =
-        client_node_ask(cli_connection(cli, node), argv, 2, cli_request_ms(cli), &error);
+        client_node_query(cli_connection(cli, node), argv, 2, cli_request_ms(cli), &error);
     bool has_answered = reply != NULL && !reply_is_error(reply) && reply_text(reply, &info);
     if (has_answered)
         model_build_figures(&figures, info);

@@ -93,12 +93,12 @@ static bool import_lacks_json(struct client_node *node)
 {
     struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), BYTES("JSON.GET") };
     struct error error;
-    redisReply *reply = client_node_ask(node, argv, 3, 0, &error);
+    redisReply *reply = client_node_query(node, argv, 3, 0, &error);
     bool lacks = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
                  reply->element[0]->type == REDIS_REPLY_NIL;
     if (reply_is_error(reply)) {
         freeReplyObject(reply);
-        reply = client_node_ask(node, &argv[2], 1, 0, &error);
+        reply = client_node_query(node, &argv[2], 1, 0, &error);
         lacks = reply_is_error(reply) && strstr(reply->str, "unknown command") != NULL;
     }
     freeReplyObject(reply);
@@ -115,7 +115,7 @@ static bool import_is_last_copy(struct client_node *primary, struct bytes replic
     model_build_figures(&own, replica_info);
     if ((!own.replica && !own.loading) || own.link_up)
         return false;
-    redisReply *reply = client_node_ask(primary, argv, 2, 0, &error);
+    redisReply *reply = client_node_query(primary, argv, 2, 0, &error);
     bool is_known = !reply_is_error(reply) && reply_text(reply, &info);
     if (is_known)
         model_build_figures(&its, info);
@@ -135,7 +135,7 @@ static void import_check_replica(struct import *import, struct client_node *prim
     struct error error;
     char address[ADDRESS_TEXT_MAX];
     struct client_node *replica = client_node_new(import->client, at);
-    redisReply *reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
+    redisReply *reply = client_node_query(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
     client_node_free(replica);
     address_format(address, at);
     if (reply_is_error(reply) || !reply_text(reply, &info)) {
@@ -658,7 +658,7 @@ static void import_check_version(struct import *import)
 {
     struct bytes argv[] = { BYTES("PEXPIRETIME"), BYTES("") };
     struct error error;
-    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    redisReply *reply = client_node_query(import->source, argv, 2, 0, &error);
     import->old = reply_is_error(reply) && strstr(reply->str, "unknown command") != NULL;
     if (reply != NULL)
         freeReplyObject(reply);

@@ -113,5 +113,9 @@ void client_request_forget(struct client_request *request);
  * be called from inside the loop. */
 redisReply *client_node_ask(struct client_node *node, const struct bytes *argv, size_t argc,
     int64_t limit_ms, struct error *error);
+/* The same for a command that changes nothing, and doesn't depend on earlier ones. It is repeated
+ * once if the connection breaks. */
+struct redisReply *client_node_query(struct client_node *node, const struct bytes *argv,
+    size_t argc, int64_t limit_ms, struct error *error);
 
 #endif

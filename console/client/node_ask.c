@@ -34,3 +34,16 @@ redisReply *client_node_ask(struct client_node *node, const struct bytes *argv, 
     }
     return asking.reply;
 }
+
+redisReply *client_node_query(struct client_node *node, const struct bytes *argv, size_t argc,
+    int64_t limit_ms, struct error *error)
+{
+    enum { AT_ONCE_MS = 1000 }; /* a timeout isn't waited for twice */
+    int64_t started = client_now();
+    unsigned closed = client_node_count_closed(node);
+    redisReply *reply = client_node_ask(node, argv, argc, limit_ms, error);
+    return reply == NULL && client_node_count_closed(node) != closed &&
+                   client_now() - started < AT_ONCE_MS
+               ? client_node_ask(node, argv, argc, limit_ms, error)
+               : reply;
+}

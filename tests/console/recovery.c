@@ -3,6 +3,7 @@
  *
  * The three shards of each cluster differ in what their primary saves, and in how much of its data
  * their replica has. With EVERY_CASE=1, the first three tests play all combinations. */
+#include "tests/support/bad_host.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
@@ -304,7 +305,10 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     node_restart(primary);
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --dry-run rolling true", port), 1, "%s", slotctl_output);
-    slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(replica));
+    struct node *target = node_start_owner("");
+    bad_host_begin((struct bad_host){ .failing = "writev *keyspace*", .failures = 1 });
+    slotctl("-p %d --yes import %s", node_port(target), node_address(replica));
+    bad_host_end();
     cr_expect(slotctl_printed("only copy of keys that its primary lacks"), "%s", slotctl_output);
     struct node *spare = cluster_add_node(cluster, NULL);
     cr_expect_eq(slotctl("-p %d --yes replace %d %s", port, port, node_address(spare)), 1, "%s",
