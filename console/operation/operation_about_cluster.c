@@ -206,13 +206,14 @@ static bool operation_about_has_left_shard(const struct model *model, const json
     const char *planned = operation_about_planned_primary(about, model->nodes[node]->id.text);
     const json_t *kept = json_object_get(json_object_get(about, "keeps"), planned);
     int primary = plan_primary_of(model, node);
-    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
-        operation_about_owns(model, primary, kept))
+    if (primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0)
         return false;
     const char *other = operation_about_planned_primary(about, model->nodes[primary]->id.text);
-    return operation_about_has_other_leader(model, about, planned, primary) ||
-           operation_about_owns(
-               model, primary, json_object_get(json_object_get(about, "keeps"), other)) ||
+    bool has_slot_of_other = operation_about_owns(
+        model, primary, json_object_get(json_object_get(about, "keeps"), other));
+    if (operation_about_owns(model, primary, kept)) /* the shard may have been drained into it */
+        return has_slot_of_other && strcmp(other, planned) != 0;
+    return operation_about_has_other_leader(model, about, planned, primary) || has_slot_of_other ||
            (kept != NULL && operation_about_leads_other_shard(model, about, planned, primary));
 }
 

@@ -264,6 +264,26 @@ Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), spare);
 }
 
+Test(console_interrupted, resume_refuses_a_target_that_was_drained_into_another_shard, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(3, 0, "repl-diskless-sync-delay 0\n");
+    cluster_form_unevenly(cluster, 2);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(cluster->nodes[2]);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
+    node_text(source, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0", port, node_port(target)), 1);
+    node_expect(source, "OK", "ACL SETUSER default +@all");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range %d-%d", port, port, CLUSTER_FEW_SLOTS,
+                     2 * CLUSTER_FEW_SLOTS - 1),
+        0, "%s", slotctl_output);
+    wait_until(20000, node_in_sync(target, cluster->nodes[2]));
+    cr_expect(slotctl("-p %d --yes resume 1", port) == 1 && slotctl_printed("shard"), "%s",
+        slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), source);
+}
+
 /* Nodes 0 and 1 are to be emptied, and the move from node 1 fails. */
 static struct cluster *empty_one_of_two(void)
 {
