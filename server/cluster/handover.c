@@ -23,7 +23,8 @@
  * takes the slots if the claim turns up before that.
  *
  * Conversely, a target may announce a claim that it can't save, and then restart. The source has
- * deleted its keys by then, and no node claims the slots, so the target takes them again. */
+ * deleted its keys by then, and no node claims the slots, so the target keeps its copy as leftovers. It
+ * doesn't take the slots, because it can't tell whether another node has served them since. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"
@@ -260,7 +261,7 @@ static bool handover_source_knows_claim(
 static void handover_inherit(struct cluster *cluster, const struct slot_set *slots)
 {
     cluster_log(cluster, LOG_NOTICE,
-        "Taking over %u slots that were imported just before a failover or restart",
+        "Taking over %u slots that the former primary had imported just before it failed",
         slot_set_count(slots));
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned slot = first; slot <= last; slot++) {
@@ -278,27 +279,16 @@ static bool handover_is_working(const struct cluster_node *node)
     return !node->is_down && link_is_up(node) && !node_has(node, NODE_PFAIL | NODE_FAIL);
 }
 
-/* Whether the source's shard has given up all of the slots, and no primary claims any. If it has
- * resumed writes before that, this node's copy is outdated. */
-static bool handover_is_abandoned(
-    const struct cluster *cluster, const struct node_id *source, const struct slot_set *slots)
+/* Whether some of the slots have been given up, and no member of this shard may yet claim them. */
+static bool handover_is_abandoned(const struct cluster *cluster, const struct slot_set *slots)
 {
-    unsigned first = 0, last;
-    if (!slot_set_is_subset(slots, &cluster->slots.unclaimed) ||
-        !slot_set_next_range(slots, &first, &last))
-        return false;
-    const struct cluster_node *giver = nodes_find(&cluster->nodes, source);
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (node == cluster->myself || !node_is_primary(node))
-            continue;
-        if (!handover_is_working(node) ||
-            (handover_is_same_shard(node, giver) &&
-                handover_is_epoch_far_ahead(node->config_epoch, cluster->myself->config_epoch)))
+        if (node != cluster->myself && handover_is_same_shard(node, cluster->myself) &&
+            !handover_is_working(node))
             return false;
     }
-    return handover_is_same_shard(cluster->slots.owner[first], giver) &&
-           handover_is_owner(cluster, cluster->slots.owner[first], slots);
+    return slot_set_overlaps(slots, &cluster->slots.unclaimed);
 }
 
 /* Whether a condition has held for longer than a source needs to settle a job. */
@@ -334,17 +324,16 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
         *wait = (struct handover_wait){ 0 };
         return HANDOVER_UNKNOWN;
     }
-    bool may_take = handover_has_lasted(
-        cluster, handover_is_abandoned(cluster, source, slots), &wait->abandoned_since);
-    if (handover_is_left_behind(cluster, slots))
-        may_take = handover_source_knows_claim(cluster, source, wait);
-    else
+    if (!handover_is_left_behind(cluster, slots))
         wait->asked = wait->answers = 0;
-    if (may_take && epoch_is_known(cluster, cluster->myself->config_epoch) &&
-        epoch_prepare(cluster, epoch_highest_claim(cluster)))
+    else if (handover_source_knows_claim(cluster, source, wait) &&
+             epoch_is_known(cluster, cluster->myself->config_epoch) &&
+             epoch_prepare(cluster, epoch_highest_claim(cluster)))
         handover_inherit(cluster, slots);
     if (slot_set_is_subset(slots, &cluster->myself->slots))
         return HANDOVER_TAKEN;
+    if (handover_has_lasted(cluster, handover_is_abandoned(cluster, slots), &wait->abandoned_since))
+        return HANDOVER_LOST;
     return handover_has_lasted(cluster, handover_is_calm(cluster, slots), &wait->calm_since)
                ? HANDOVER_KEPT
                : HANDOVER_UNKNOWN;

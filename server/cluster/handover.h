@@ -37,15 +37,15 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
 /* What handover_resolve_import() remembers between calls. It begins zeroed. */
 struct handover_wait {
     int64_t calm_since;      /* since when the source could settle the job; 0: it can't */
-    int64_t abandoned_since; /* since when no node has claimed the slots; 0: one may */
+    int64_t abandoned_since; /* since when some slots have been unclaimed; 0: none is */
     int64_t asked;           /* when the source was last asked about the claim; 0: not yet */
     unsigned answers;        /* to those questions */
 };
 
 /* On a target that has restarted, or on the node that has replaced it, if it has all keys of the
  * slots but doesn't know the result. Takes the slots if the former target turns out to have claimed
- * them, or if no node claims them any more. HANDOVER_TAKEN: this node owns them all. HANDOVER_KEPT:
- * it will not get them. */
+ * them. HANDOVER_TAKEN: this node owns them all. HANDOVER_KEPT: it will not get them.
+ * HANDOVER_LOST: no node claims some of them, so this node may have the last copy. */
 enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, struct handover_wait *wait, int64_t now);
 

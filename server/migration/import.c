@@ -307,8 +307,8 @@ static void import_set_undecided(struct slot_job *job, bool undecided)
     slot_job_unlock();
 }
 
-/* False: this node may not act any more. */
-static bool import_resolve(struct slot_job *job)
+/* HANDOVER_UNKNOWN: this node may not act any more. */
+static enum handover_result import_resolve(struct slot_job *job)
 {
     struct import_question question = { .spec = &job->spec, .result = HANDOVER_UNKNOWN };
     import_set_undecided(job, true);
@@ -318,7 +318,7 @@ static bool import_resolve(struct slot_job *job)
             break;
     }
     import_set_undecided(job, false);
-    return question.result != HANDOVER_UNKNOWN;
+    return question.result;
 }
 
 /* If all keys had arrived, the former primary may have taken the slots, and the source may have
@@ -330,13 +330,16 @@ void import_resume(struct slot_job *job)
     slot_job_lock();
     bool is_complete = job->complete;
     slot_job_unlock();
-    if (is_complete && !import_resolve(job)) {
+    enum handover_result result = is_complete ? import_resolve(job) : HANDOVER_KEPT;
+    if (result == HANDOVER_UNKNOWN) {
         slot_job_stop(job, "A failover occurred during slot import");
         slot_job_finish(job, false);
         return;
     }
     if (!import_find_foreign(job, &foreign)) {
         slot_job_stop(job, "A failover occurred during slot import");
+        if (result == HANDOVER_LOST)
+            foreign = (struct slot_set){ 0 };
         import_give_up(job, is_complete ? &foreign : &job->spec.slots);
         return;
     }
@@ -366,7 +369,7 @@ void import_confirm(struct slot_job *job)
     job->undecided = true; /* before the keys are reported */
     slot_job_unlock();
     slot_job_note_leftovers(job); /* in case this node restarts or is replaced before the result */
-    if (!import_resolve(job))
+    if (import_resolve(job) == HANDOVER_UNKNOWN)
         return;
     slot_job_ask_bus(import_confirm_in_bus, &question);
     if (question.result != HANDOVER_KEPT) {

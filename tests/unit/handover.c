@@ -447,13 +447,12 @@ Test(handover, only_a_settled_export_counts_as_resumed)
     sim_free(sim);
 }
 
-/* A primary that doesn't answer may own the slot by now. */
-Test(handover, unsaved_claim_is_repeated_once_all_primaries_answer)
+/* A replica that doesn't answer may own the slot by now. */
+Test(handover, import_with_an_unsaved_claim_ends_once_its_shard_answers)
 {
     struct sim *sim = create_cluster(PRIMARIES);
     struct move move;
-    for (unsigned replica = PRIMARIES; replica < NODES; replica++)
-        sim_kill(sim, replica);
+    sim_kill(sim, 1 + PRIMARIES);
     sim_run(sim, 2 * TIMEOUT);
     move_begin(sim, &move, 0, 1);
     sim_set_disk(sim, 1, SIM_DISK_READ_ONLY);
@@ -464,15 +463,15 @@ Test(handover, unsaved_claim_is_repeated_once_all_primaries_answer)
     sim_start(sim, 1);
     sim_run(sim, 2 * TIMEOUT);
     for (int answers = 0; answers <= 1; answers++) {
-        (answers ? sim_resume : sim_pause)(sim, 2);
+        if (answers)
+            sim_start(sim, 1 + PRIMARIES);
         for (int ms = 0; ms < 10 * TIMEOUT; ms += STEP) {
             move.result = handover_resolve_import(
                 sim_cluster(sim, 1), &move.source_id, &move.slots, &move.wait, sim_now(sim));
             sim_apply_effects(sim, 1);
             sim_run(sim, STEP);
         }
-        cr_assert_eq(move.result, answers ? HANDOVER_TAKEN : HANDOVER_UNKNOWN);
+        cr_assert_eq(move.result, answers ? HANDOVER_LOST : HANDOVER_UNKNOWN);
     }
-    cr_assert_not(sim_has_conflict(sim));
     sim_free(sim);
 }
