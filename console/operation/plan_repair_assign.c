@@ -33,21 +33,23 @@ static int plan_repair_smallest_primary(const struct model *model, const unsigne
     return smallest;
 }
 
-/* By slot, the primary that has the most keys in it; MODEL_NOBODY: none has any. The caller frees
- * the array. */
+/* By slot, the primary that has the most keys in it; MODEL_NOBODY: none has any. Leftovers may be
+ * outdated, so any other copy is preferred. The caller frees the array. */
 static int *plan_repair_find_holders(const struct model *model)
 {
     int *holders = memory_alloc(SLOT_COUNT * sizeof *holders);
-    int32_t *most = memory_alloc_zeroed(SLOT_COUNT, sizeof *most);
+    int64_t *most = memory_alloc_zeroed(SLOT_COUNT, sizeof *most);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         holders[s] = MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         for (size_t k = 0; k < node->stray_count; k++) {
             const struct model_stray *stray = &node->strays[k];
-            if (stray->keys > most[stray->slot] && !node->replica && !model_node_is_lost(node)) {
+            bool is_current = stray->keys > 0 && !slot_set_has(&node->leftovers, stray->slot);
+            int64_t rank = stray->keys + (is_current ? (int64_t)INT32_MAX : 0);
+            if (rank > most[stray->slot] && !node->replica && !model_node_is_lost(node)) {
                 holders[stray->slot] = i;
-                most[stray->slot] = stray->keys;
+                most[stray->slot] = rank;
             }
         }
     }

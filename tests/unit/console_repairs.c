@@ -637,6 +637,21 @@ Test(console_repairs, slots_are_not_assigned_while_a_replica_without_a_primary_h
     expect_assignment("replica 7005 has 300 keys");
 }
 
+Test(console_repairs, a_slot_goes_to_the_current_copy_rather_than_to_larger_leftovers)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-99 101-5460", "10923-16383");
+    fake_cluster_say_keys(model, 7001, 100, 1);
+    fake_cluster_say_keys(model, 7002, 100, 5);
+    slot_set_add(&model->nodes[fake_cluster_find(model, 7002)]->leftovers, 100);
+    expect_assignment(NULL);
+    cr_assert(plan_repair(
+        model, fake_cluster_finding(model, "slots-without-owner"), NULL, &plan, &error));
+    cr_expect_eq(plan.nodes[plan.steps[0].node].announced.port, 7001);
+    plan_free(&plan);
+}
+
 /* They may have arrived in a move from a node that was then forgotten. */
 Test(console_repairs, keys_in_one_slot_do_not_show_who_had_the_others)
 {
