@@ -286,8 +286,9 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     cli_set(cli, "restored", json_integer(keys->written));
     cli_set(cli, "refused", json_integer(keys->refused.count));
     cli_set(cli, "too_large", json_integer(restore->too_large.count));
-    cli_print(cli, "%s key%s restored (%s)", format_count(&count, keys->written),
-        keys->written == 1 ? "" : "s", format_bytes(&bytes, keys->bytes));
+    cli_print(cli, "%s%s key%s restored (%s)", keys->failure[0] != '\0' ? "at least " : "",
+        format_count(&count, keys->written), keys->written == 1 ? "" : "s",
+        format_bytes(&bytes, keys->bytes));
     if (keys->existing.count > 0)
         cli_print(cli, "; %s already existed and were skipped, even if their values differ%s",
             format_count(&count, keys->existing.count),

@@ -371,6 +371,8 @@ static void step_atomic_on_polled(
     int64_t wait_ms = (client_now() - atomic->begun_at) / 8 + POLL_MIN_MS;
     step_move_repeat_name(operation);
     if (error != NULL) {
+        step_log(operation,
+            "warning: the state of the migration can't be read; it may still be running");
         step_atomic_end_batch(operation, step_atomic_at_leader(operation), bytes_of(error));
     } else if (atomic->is_unconfirmed &&
                !step_atomic_find_job(operation, reply, &atomic->batch, true, &job, &running)) {
