@@ -51,30 +51,29 @@ bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes)
     return true;
 }
 
-static bool cli_count_has_failed(const struct model *model)
+/* Whether to count stray keys again, because a connection may have broken. If so, this polls the
+ * nodes. Lasting causes have their own findings. */
+static bool cli_count_prepare_retry(struct model *model, int tries, int64_t started)
 {
+    bool has_failed = false;
     for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->strays_unknown || model->nodes[i]->hidden_keys_unknown)
-            return true;
-    return false;
+        has_failed |= model->nodes[i]->strays_unknown || model->nodes[i]->hidden_keys_unknown;
+    return has_failed && tries < TRIES && client_now() - started <= FRESH_MS &&
+           model_poll_refresh(model, NULL);
 }
 
-/* A count may have failed because a connection was closed. Lasting causes have their own
- * findings. */
 bool cli_count_keys_elsewhere(struct cli *cli)
 {
     int64_t started = client_now();
-    for (int tries = 1;; tries++) {
+    int tries = 0;
+    do {
         bool done = false;
         if (!cli_count_finish(cli,
                 model_key_count_start_elsewhere(cli->model, SIZE_MAX, cli_count_on_done, &done),
                 &done))
             return false;
-        if (tries == TRIES || !cli_count_has_failed(cli->model) ||
-            client_now() - started > FRESH_MS)
-            return true;
-        model_poll_refresh(cli->model, NULL);
-    }
+    } while (cli_count_prepare_retry(cli->model, ++tries, started));
+    return true;
 }
 
 void cli_count_keys_at_risk(struct cli *cli)
@@ -90,21 +89,33 @@ void cli_count_keys_at_risk(struct cli *cli)
         cli_count_keys_elsewhere(cli);
 }
 
-void cli_count_keys_of_targets(struct cli *cli, int target)
+/* target: an empty ID stands for all primaries. */
+static void cli_count_targets_once(struct cli *cli, const struct node_id *target)
 {
     struct model *model = cli->model;
     int *nodes = memory_alloc(model->node_count * sizeof *nodes);
     size_t count = 0;
     bool done = false;
     for (int i = 0; i < (int)model->node_count; i++)
-        if ((target == MODEL_NOBODY || target == i) && !model->nodes[i]->replica &&
-            !model_node_is_lost(model->nodes[i]) &&
+        if ((!node_id_is_set(target) || node_id_equal(target, &model->nodes[i]->id)) &&
+            !model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
             (model->nodes[i]->figures.keys > 0 || model_node_may_hide_keys(model->nodes[i])))
             nodes[count++] = i;
     if (count > 0)
         cli_count_finish(
             cli, model_key_count_start_at(model, nodes, count, cli_count_on_done, &done), &done);
     free(nodes);
+}
+
+void cli_count_keys_of_targets(struct cli *cli, int target)
+{
+    struct node_id id =
+        target != MODEL_NOBODY ? cli->model->nodes[target]->id : (struct node_id){ "" };
+    int64_t started = client_now();
+    int tries = 0;
+    do
+        cli_count_targets_once(cli, &id);
+    while (cli_count_prepare_retry(cli->model, ++tries, started));
 }
 
 void cli_count_keys_of_successors(struct cli *cli, int node)

@@ -333,6 +333,16 @@ static int config_change_all(void *context)
     return run.error[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", run.error);
 }
 
+/* Such a node may have answered CONFIG GET since, and would appear to have no keys to lose. */
+static bool config_has_unpolled(const struct model *model, const struct cli_nodes *nodes)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->contact != MODEL_ANSWERED &&
+            cli_nodes_include(nodes, &model->nodes[i]->id))
+            return true;
+    return false;
+}
+
 /* Shows the change, and asks. Returns an exit code. *accepts_loss: set if a loss was shown. */
 static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     const struct config_request *request, bool *accepts_loss)
@@ -340,6 +350,8 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     struct error error;
     if (!config_change_check(request, &error))
         return cli_fail(cli, CLI_USAGE, "%s (--at NODE)", error.text);
+    if (config_has_unpolled(cli->model, nodes) && cli_model(cli) == NULL)
+        return CLI_NO_CONNECTION;
     config_announce(cli, nodes, request);
     struct finding_text loss = config_loss_describe(cli->model, request->directive, request->to);
     if (loss.text[0] != '\0')

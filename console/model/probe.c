@@ -74,11 +74,15 @@ static int64_t probe_pause(const struct model_probe *probe)
 }
 
 /* A node that has answered CLUSTER NODES counts as healthy. If the rest of its poll has failed, it
- * would seem to have no keys and no limits, so the poll is repeated before it counts. */
+ * would seem to have no keys and no limits, so the poll is repeated before it counts. The same
+ * applies if its connection has just broken, which may not be the node's fault. */
 static void probe_finish(struct model_probe *probe)
 {
     bool is_partial = probe->is_partial && probe->node->contact == MODEL_ANSWERED;
-    if (is_partial && probe->repeats++ < REPEATS_MAX) {
+    bool was_reset = probe->node->contact == MODEL_NO_CONNECTION &&
+                     probe->node->contact_since >= probe->started && probe->repeats == 0 &&
+                     client_now() - probe->started < probe->probing->limit_ms / 2;
+    if ((is_partial || was_reset) && probe->repeats++ < REPEATS_MAX) {
         probe_set_timer(probe, 0);
         return;
     }

@@ -31,6 +31,10 @@ Test(console_io_errors, a_failed_count_is_repeated, CASE_TEST)
     cr_expect(
         slotctl_finds(scratch_printf("-p %d", node_port(holder)), "keys-elsewhere", "warning", ""),
         "%s", slotctl_output);
+    bad_host_change((struct bad_host){ .failing = "writev *\n15495\r*", .failures = 1 });
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --range 15495", node_port(holder), node_port(holder)),
+        1, "%s", slotctl_output);
 }
 
 Test(console_io_errors, an_unreadable_operation_is_reported_and_kept, CASE_TEST)
@@ -46,4 +50,17 @@ Test(console_io_errors, an_unreadable_operation_is_reported_and_kept, CASE_TEST)
     bad_host_change((struct bad_host){ .failing = "pread *", .failures = 1 });
     slotctl("resume --all");
     cr_expect(slotctl_printed("(1 left)"), "%s", slotctl_output);
+}
+
+Test(console_io_errors, no_lost_poll_hides_that_a_node_would_evict_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy noeviction\n");
+    node_expect(cluster->nodes[1], "30000001", "SETRANGE a 30000000 x");
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET maxmemory 20mb");
+    for (int i = 0; i < 3; i++) {
+        bad_host_begin(
+            (struct bad_host){ .failing = "writev *NODES*", .successes = i, .failures = 1 });
+        slotctl("-p %d --yes config set maxmemory-policy allkeys-lru", cluster_first_port(cluster));
+        cr_assert(slotctl_printed("nothing was changed"), "%s", slotctl_output);
+    }
 }
