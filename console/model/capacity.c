@@ -30,17 +30,20 @@ int64_t capacity_slot_overhead(const struct model_node *node)
     return strncmp(version, "redis ", 6) == 0 && strverscmp(version, "redis 8") >= 0 ? 2500 : 0;
 }
 
-/* How many keys of average size the node would evict, or 0 if that can't be estimated. */
+/* How many keys the node would evict, or 0 if that can't be estimated. It may choose among all keys,
+ * or begin with those that it had before, as with LRU; the higher number counts. */
 static int64_t capacity_count_evicted(
     const struct model_node *node, struct capacity_arrival arrival)
 {
     const struct model_figures *own = &node->figures;
     if (arrival.keys <= 0 || own->keys < 0 || !setting_evicts_any_key(&node->settings))
         return 0;
-    int64_t excess = finding_counted_memory(node) + arrival.bytes - own->memory_max,
-            bytes = arrival.bytes + (own->keys > 0 && own->dataset > 0 ? own->dataset : 0);
-    return (int64_t)ceil(
-        fmin((double)excess / (double)bytes, 1) * (double)(own->keys + arrival.keys));
+    double excess = (double)(finding_counted_memory(node) + arrival.bytes - own->memory_max),
+           resident = own->keys > 0 && own->dataset > 0 ? (double)own->dataset : 0;
+    double of_all = fmin(excess / (resident + (double)arrival.bytes), 1) *
+                    (double)(own->keys + arrival.keys),
+           of_own = resident > 0 ? fmin(excess / resident, 1) * (double)own->keys : 0;
+    return (int64_t)ceil(fmax(of_all, of_own));
 }
 
 enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,

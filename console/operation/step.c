@@ -273,7 +273,7 @@ static void step_report_evictions(struct operation *operation)
     struct format keys;
     size_t len = strlen(operation->report.text);
     text_print(operation->report.text + len, sizeof operation->report.text - len,
-        "; in total, %s lost to eviction", format_keys(&keys, operation->keys_evicted));
+        "; in total, at least %s lost to eviction", format_keys(&keys, operation->keys_evicted));
 }
 
 void step_end(struct operation *operation, enum operation_outcome outcome, const char *format, ...)
@@ -309,7 +309,7 @@ static void step_end_succeeded(struct operation *operation)
     int64_t elapsed = client_now() - operation->started - operation->paused_ms;
     format_duration(&age, elapsed);
     if (operation->keys_evicted > 0)
-        snprintf(lost, sizeof lost, ", with %s lost to eviction",
+        snprintf(lost, sizeof lost, ", with at least %s lost to eviction",
             format_keys(&keys, operation->keys_evicted));
     else if (operation->plan.may_have_lost_keys)
         snprintf(lost, sizeof lost, ", but keys may have been lost earlier");

@@ -1,5 +1,6 @@
 /* The plans that repair what the console has found. No node runs: tests/console/fix.c repairs
  * real clusters. */
+#include "console/model/capacity.h"
 #include "console/model/findings.h"
 #include "console/model/guard.h"
 
@@ -1255,4 +1256,16 @@ Test(console_repairs, a_common_value_is_not_set_on_a_node_whose_state_conflicts_
                 plan_repair_is_possible(model, differ, NULL, &error), !conflicts, "row %zu", r);
         }
     }
+}
+
+Test(console_repairs, large_arriving_keys_evict_many_small_ones)
+{
+    struct error why;
+    struct model_node node = {
+        .figures = { .keys = 10000, .dataset = 1000000, .memory = 1000000, .memory_max = 10500000 }
+    };
+    setting_keep(&node.settings, BYTES("maxmemory-policy"), BYTES("allkeys-lru"));
+    capacity_check_arrival(
+        &node, "7001", (struct capacity_arrival){ .keys = 100, .bytes = 10000000 }, &why);
+    cr_expect_not_null(strstr(why.text, "roughly 5,000 keys"), "%s", why.text);
 }
