@@ -61,8 +61,11 @@ static bool findings_stops_importer(const struct model *model, unsigned slot)
 /* Why a copy of the owner's slots may be, or become, the only one; NULL: there is no such reason.
  * INFO doesn't say which slots are being exported, and an export that a restart or a failover has
  * interrupted is resumed only when the cluster is up. */
-static const char *findings_why_copy_is_needed(const struct model_node *owner)
+static const char *findings_why_copy_is_needed(const struct model *model, unsigned slot)
 {
+    const struct model_node *owner = model->nodes[model->slots[slot].owner];
+    if (model->slots[slot].denied)
+        return "no longer claims the slots, so this may be the only copy. Repair slots-lost first";
     if (model_node_is_lost(owner) || !finding_has_figures(owner))
         return "doesn't answer, so this may be the only copy";
     if (owner->figures.loading || !owner->says_ok)
@@ -79,9 +82,8 @@ static bool findings_advise_keeping(
     struct format keys;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = model->slots[s].owner;
-        const char *why = slot_set_has(finding->slots, s)
-                              ? findings_why_copy_is_needed(model->nodes[owner])
-                              : NULL;
+        const char *why =
+            slot_set_has(finding->slots, s) ? findings_why_copy_is_needed(model, s) : NULL;
         if (why == NULL)
             continue;
         finding->repair = REPAIR_NONE;
@@ -193,7 +195,7 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             finding_node_name(model, slot->source).text, pronoun,
             finding_node_name(model, slot->migrating_to).text,
             half ? ", which is not importing" : state.text);
-    } else if (open_slots_is_leftover(model, first)) {
+    } else if (open_slots_is_leftover(model, first) && !slot->denied) {
         finding = finding_add(findings, row, model, MODEL_NOBODY,
             "%s %s open: %s has a copy that may be outdated, because %s has been serving %s",
             format_slots(set).text, format_slots_are(set),

@@ -215,6 +215,38 @@ Test(atomic_moves, undo_waits_for_the_migration_of_a_killed_slotctl, CASE_TEST)
 
 /* As after an import whose claim came too late: the node returns with a copy of two slots, in which
  * their owner has deleted a key. */
+/* The test acts as the source, which gives up the slot while the target is down. */
+Test(atomic_moves, the_keys_of_an_abandoned_import_are_kept_and_served, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "appendonly yes\ncluster-require-full-coverage no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(source));
+    struct client *link = client_open(node_port(target));
+    client_expect(link, "OK", "CLUSTER SYNCSLOTS ESTABLISH SOURCE %s NAME %s SLOTSRANGE 3300 3300",
+        node_id(source), node_id(source));
+    client_queue(link, "CLUSTER SYNCSLOTS ACK");
+    client_queue(link, "SET b value");
+    client_queue(link, "CLUSTER SYNCSLOTS SNAPSHOT-EOF");
+    client_queue(link, "CLUSTER SYNCSLOTS PAUSED");
+    cr_assert(client_flush(link));
+    for (bool has_all = false; !has_all;) {
+        redisReply *request = client_next_reply(link);
+        cr_assert_not_null(request);
+        has_all = strstr(reply_text(request), "REQUEST-FAILOVER") != NULL;
+        freeReplyObject(request);
+    }
+    node_kill(target);
+    node_expect(source, "OK", "CLUSTER DELSLOTS 3300");
+    node_restart(target);
+    wait_until(LIMIT, node_info_is(target, "cluster_leftover_slots", "3300-3300"));
+    slotctl("%s --yes fix slots-open", options);
+    cr_expect(slotctl_printed("keep the copy"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --yes fix", options), 0, "%s", slotctl_output);
+    wait_until(LIMIT, strcmp(node_text(target, "GET b"), "value") == 0);
+    client_close(link);
+}
+
 Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "%sappendonly yes\nappendfsync always\n", config);
