@@ -439,8 +439,10 @@ static void fix_print_end(const struct fix *fix)
                             "been interrupted, run slotctl fix again in 10 seconds\n");
     if (others && !fix->cli->options.dry_run &&
         (fix->arguments->count > 0 || !slot_set_is_empty(&fix->range)))
-        cli_print(fix->cli, "this applies only to the findings that you have selected: slotctl "
-                            "check reports others\n");
+        cli_print(fix->cli,
+            "this applies only to the findings that you have selected: slotctl "
+            "check reports others. The most serious is: %s\n",
+            fix->cli->model->verdict.text);
 }
 
 static int fix_check(struct cli *cli, const struct cli_arguments *arguments)
