@@ -300,6 +300,36 @@ static void findings_advise_on_unknown_copy(struct finding *finding)
         command, finding->name, findings_discard_advice);
 }
 
+/* A replica of Redis or Valkey that has changed shards can be elected before it has synchronized.
+ * Its number of keys then hides the loss from lost_keys.h. misplaced: the keys of the finding. */
+static void findings_add_wrong_shard(
+    struct finding *finding, const struct model *model, int index, int64_t misplaced)
+{
+    const struct model_node *node = model->nodes[index];
+    if (node->slot_count == 0 || node->figures.second_offset <= 0 ||
+        2 * misplaced <= node->figures.keys)
+        return;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other->slot_count == 0 || !finding_has_figures(other) ||
+            strcmp(other->figures.replid, node->figures.replid2) != 0)
+            continue;
+        char advice[sizeof finding->advice];
+        size_t len = strlen(finding->text);
+        text_print(finding->text + len, sizeof finding->text - len,
+            ". It seems to have taken over with the data of %s, so the keys of its own shard may "
+            "be lost",
+            finding_node_name(model, i).text);
+        memcpy(advice, finding->advice, sizeof advice);
+        finding_advise(finding,
+            "copy the files of the shard's other nodes before you start any of them; slotctl "
+            "restore FILE --missing restores the keys. As for the misplaced keys: %s",
+            advice);
+        finding->severity = FINDING_PROBLEM;
+        return;
+    }
+}
+
 /* outdated: the keys of open_slots_has_old_copy, or else the node's other strays. */
 static void findings_add_stray_keys(struct findings *findings, const struct finding_row *row,
     const struct model *model, int index, bool outdated)
@@ -340,6 +370,7 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
         findings_advise_on_old_copy(finding, model, keys);
     else if (!model_node_is_slotd(node) && node->figures.second_offset > 0)
         findings_advise_on_unknown_copy(finding);
+    findings_add_wrong_shard(finding, model, index, keys);
 }
 
 /* Known only after a count of all keys, see key_count.h. */
@@ -375,6 +406,7 @@ static void findings_find_hidden_keys(
             "slots-open --merge all; no key is lost, but deleted keys reappear. To discard them, "
             "run TRIMSLOTS on %s for the slots that it neither owns nor imports",
             finding_command(model, node).text, finding->name);
+        findings_add_wrong_shard(finding, model, i, node->hidden_keys);
     }
 }
 
