@@ -444,6 +444,16 @@ static bool guard_check_polled(const struct model *model, int index, struct erro
                finding_node_name(model, index).text);
 }
 
+/* A node that has refused its polls so far may accept the commands of a move. */
+static bool guard_check_seen(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return node == NULL || node->figures_at != 0 || node->contact == MODEL_ANSWERED ||
+           !model_node_responds(node) ||
+           error_set(error, "slotctl can't tell whether keys of %s would be lost: %.300s",
+               finding_node_name(model, index).text, node->trouble);
+}
+
 bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
@@ -457,6 +467,9 @@ bool guard_permits(
     if (request->action != GUARD_TAKE_OVER && (has_peer || !model->nodes[node]->replica) &&
         (!guard_check_polled(model, node, error) ||
             (has_peer && !guard_check_polled(model, peer, error))))
+        return false;
+    if (request->action == GUARD_MOVE &&
+        (!guard_check_seen(model, node, error) || !guard_check_seen(model, peer, error)))
         return false;
     if (!has_peer && recovery_is_isolated_with_writes(model, node))
         return error_set(error,

@@ -79,7 +79,9 @@ static int64_t probe_pause(const struct model_probe *probe)
 static void probe_finish(struct model_probe *probe)
 {
     bool is_partial = probe->is_partial && probe->node->contact == MODEL_ANSWERED;
-    bool was_reset = probe->node->contact == MODEL_NO_CONNECTION &&
+    enum model_contact contact =
+        probe->node->contact; /* with TLS, a reset can look like a refusal */
+    bool was_reset = (contact == MODEL_NO_CONNECTION || contact == MODEL_TLS_REFUSED) &&
                      probe->node->contact_since >= probe->started && probe->repeats == 0 &&
                      client_now() - probe->started < probe->probing->limit_ms / 2;
     if ((is_partial || was_reset) && probe->repeats++ < REPEATS_MAX) {
