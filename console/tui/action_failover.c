@@ -13,10 +13,19 @@
 #include "console/tui/tasks.h"
 #include <stdio.h>
 
-/* A replica that can be chosen, or has been. It is identified by ID, because indexes may change
- * while a dialog is open. */
+/* A replica that can be chosen. It is identified by ID, because indexes may change while a dialog
+ * is open. */
 struct candidate {
     struct node_id id;
+};
+
+/* The plan is made again after the answer, and must not lose more than the one that was shown. */
+struct confirmation {
+    struct node_id id;
+    struct shown_loss {
+        char text[sizeof((struct plan *)NULL)->losses];
+        int64_t strays;
+    } losses[PLAN_FAILOVER_TAKEOVER + 1]; /* by mode */
 };
 
 /* The answer of a row is an enum plan_failover_mode, perhaps with this bit. */
@@ -31,10 +40,18 @@ static bool action_failover_plan(
                : plan_failover(model, node, mode, plan, error);
 }
 
+static bool action_failover_check_shown(
+    const struct plan *plan, const struct shown_loss *shown, struct error *error)
+{
+    return (strstr(shown->text, plan_losses(plan)) != NULL &&
+               plan->steps[0].strays <= shown->strays) ||
+           error_set(error, "the plan is outdated and was not run: it would now lose other data");
+}
+
 static void action_failover_start(struct tui *tui, void *context, int answer)
 {
-    const struct candidate *candidate = context;
-    int node = model_find_id(tui->model, &candidate->id);
+    const struct confirmation *confirmed = context;
+    int node = model_find_id(tui->model, &confirmed->id);
     struct plan plan = { 0 };
     struct error error;
     if (node == MODEL_NOBODY) {
@@ -42,7 +59,8 @@ static void action_failover_start(struct tui *tui, void *context, int answer)
         return;
     }
     if (action_failover_plan(tui->model, node, answer, &plan, &error) &&
-        plan_failover_check_consent(tui->model, &plan, &error))
+        plan_failover_check_consent(tui->model, &plan, &error) &&
+        action_failover_check_shown(&plan, &confirmed->losses[answer & ~ACCEPTS_LOSS], &error))
         tasks_start(tui->tasks, &plan);
     else
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
@@ -52,7 +70,7 @@ static void action_failover_start(struct tui *tui, void *context, int answer)
 /* Adds the summary and the notes of the plan to the dialog, and the row that starts it. False:
  * there is no plan in that mode. */
 static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog, int node,
-    enum plan_failover_mode mode, struct error *error)
+    enum plan_failover_mode mode, struct confirmation *confirmation, struct error *error)
 {
     static const char *const mode_texts[] = {
         [PLAN_FAILOVER_PLAIN] = "Fail over: the primary hands over, no write is lost",
@@ -62,6 +80,9 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     struct plan plan = { 0 };
     if (!action_failover_plan(tui->model, node, (int)mode | ACCEPTS_LOSS, &plan, error))
         return false;
+    struct shown_loss *shown = &confirmation->losses[mode];
+    snprintf(shown->text, sizeof shown->text, "%s", plan_losses(&plan));
+    shown->strays = plan.steps[0].strays;
     struct buffer summary = { 0 };
     plan_write_summary(&plan, &summary);
     buffer_terminate(&summary);
@@ -86,16 +107,16 @@ static void action_failover_confirm(struct tui *tui, int node, const enum plan_f
     int primary = model_find_id(model, &model->nodes[node]->primary);
     bool may_force = primary != MODEL_NOBODY && takeover_is_overdue(model, model->nodes[primary]) &&
                      takeover_can_be_elected(model, model->nodes[primary]);
+    struct confirmation *confirmation = memory_alloc_zeroed(1, sizeof *confirmation);
+    confirmation->id = model->nodes[node]->id;
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     if (!action_failover_offer(
-            tui, dialog, node, only != NULL ? *only : PLAN_FAILOVER_PLAIN, &error))
+            tui, dialog, node, only != NULL ? *only : PLAN_FAILOVER_PLAIN, confirmation, &error))
         choice_dialog_add_text(dialog, "%s", error.text);
     if (only == NULL && may_force)
-        action_failover_offer(tui, dialog, node, PLAN_FAILOVER_FORCE, &error);
-    struct candidate *candidate = memory_alloc_zeroed(1, sizeof *candidate);
-    candidate->id = model->nodes[node]->id;
+        action_failover_offer(tui, dialog, node, PLAN_FAILOVER_FORCE, confirmation, &error);
     choice_dialog_set_baseline(dialog, baseline_take(model, NULL));
-    choice_dialog_open(tui, dialog, action_failover_start, candidate);
+    choice_dialog_open(tui, dialog, action_failover_start, confirmation);
 }
 
 /* The context has all candidates, in the order of the rows. */
