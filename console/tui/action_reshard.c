@@ -15,6 +15,21 @@ struct request {
     struct node_id target;
 };
 
+/* A plan without steps is freed, and its explanation becomes the error. */
+static bool action_check_steps(struct plan *plan, struct error *error)
+{
+    struct buffer why = { 0 };
+    if (plan->step_count > 0)
+        return true;
+    plan_write_summary(plan, &why);
+    if (plan->notes[0] != '\0')
+        buffer_printf(&why, "\n%s", plan->notes);
+    error_set(error, "%.*s", (int)why.len, why.data);
+    buffer_free(&why);
+    plan_free(plan);
+    return false;
+}
+
 static bool action_plan_reshard(
     const struct tui *tui, const void *context, struct plan *plan, struct error *error)
 {
@@ -23,23 +38,13 @@ static bool action_plan_reshard(
     if (to == MODEL_NOBODY)
         return error_set(error, "the target is no longer a member of the cluster");
     struct plan_reshard_request wanted = { .to = to, .ranges = &request->slots };
-    return plan_reshard(tui->model, &wanted, plan, error);
+    return plan_reshard(tui->model, &wanted, plan, error) && action_check_steps(plan, error);
 }
 
 static bool action_plan_rebalance(
     const struct tui *tui, const void *request, struct plan *plan, struct error *error)
 {
-    struct buffer why = { 0 };
-    if (!plan_rebalance(tui->model, request, plan, error))
-        return false;
-    if (plan->step_count > 0)
-        return true;
-    plan_write_summary(plan, &why);
-    buffer_printf(&why, "\n%s", plan->notes);
-    error_set(error, "%.*s", (int)why.len, why.data);
-    buffer_free(&why);
-    plan_free(plan);
-    return false;
+    return plan_rebalance(tui->model, request, plan, error) && action_check_steps(plan, error);
 }
 
 static void action_open_reshard_plan(struct tui *tui, int shard)

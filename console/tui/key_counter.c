@@ -30,6 +30,8 @@ struct key_counter {
     size_t others_max; /* for a count on all nodes, see model_key_count_start_elsewhere */
     struct model_key_count *running, *loads; /* loads: reads the load of slots; both may be NULL */
     struct slot_set requested;
+    struct node_id *targets; /* owned; nodes that are yet to be asked for all slots */
+    size_t target_count, target_capacity;
     bool bytes;            /* the bytes of the requested slots are wanted, too */
     int64_t everywhere_at; /* client_now() when all were last counted, or at the start */
     bool counted;          /* all have been counted at least once */
@@ -87,6 +89,7 @@ void key_counter_free(struct key_counter *counter)
     model_key_count_cancel(counter->loads);
     if (counter->timer != NULL)
         event_free(counter->timer);
+    free(counter->targets);
     free(counter);
 }
 
@@ -94,6 +97,12 @@ static void key_counter_done(void *context, unsigned failed);
 
 static void key_counter_start(struct key_counter *counter)
 {
+    while (counter->running == NULL && counter->target_count > 0) {
+        int node = model_find_id(counter->tui->live, &counter->targets[--counter->target_count]);
+        if (node != MODEL_NOBODY)
+            counter->running =
+                model_key_count_start_at(counter->tui->live, &node, 1, key_counter_done, counter);
+    }
     if (counter->running != NULL || slot_set_is_empty(&counter->requested))
         return;
     struct slot_set set = counter->requested;
@@ -164,6 +173,16 @@ void key_counter_request_loads(struct key_counter *counter)
 void key_counter_request_everywhere(struct key_counter *counter)
 {
     key_counter_count_everywhere(counter, SIZE_MAX);
+}
+
+void key_counter_request_strays(struct key_counter *counter, const struct node_id *node)
+{
+    for (size_t i = 0; i < counter->target_count; i++)
+        if (node_id_equal(&counter->targets[i], node))
+            return;
+    MEMORY_RESERVE(counter->targets, counter->target_capacity, counter->target_count + 1);
+    counter->targets[counter->target_count++] = *node;
+    key_counter_start(counter);
 }
 
 bool key_counter_progress(const struct key_counter *counter, unsigned *asked, unsigned *answered)

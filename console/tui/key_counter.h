@@ -6,6 +6,7 @@
 #include "common/slot.h"
 
 struct key_counter;
+struct node_id;
 struct tui;
 
 struct key_counter *key_counter_new(struct tui *tui);
@@ -20,6 +21,8 @@ void key_counter_request_bytes(
 void key_counter_request_loads(struct key_counter *counter);
 /* Counts the keys of all slots, even on nodes that don't own them. Repairs need that. */
 void key_counter_request_everywhere(struct key_counter *counter);
+/* Counts the keys of all slots on this node. */
+void key_counter_request_strays(struct key_counter *counter, const struct node_id *node);
 /* Whether a count is running, how many slots it covers, and how many have been counted. */
 bool key_counter_progress(const struct key_counter *counter, unsigned *asked, unsigned *answered);
 

@@ -41,11 +41,32 @@ struct plan_dialog {
     uint64_t round;          /* model->rounds when the node has answered or timed out */
     bool asking;             /* the node hasn't done either yet */
     bool counting;           /* keys are being counted; then the plan is made again */
+    bool has_asked_targets;  /* for their keys in the slots of others */
     int recounts;            /* how often that has failed */
     struct scroll scroll;    /* its cursor is the first row that is shown */
     int shown;               /* rows for which there is room */
     int rows;                /* the dialog's greatest height so far: it doesn't shrink while open */
 };
+
+/* A target may have an outdated copy of the slots that it would get. */
+static void plan_dialog_count_targets(struct tui *tui, struct plan_dialog *dialog)
+{
+    const struct plan *plan = &dialog->plan;
+    if (dialog->has_asked_targets || (plan->kind != PLAN_RESHARD && plan->kind != PLAN_REBALANCE))
+        return;
+    dialog->has_asked_targets = true;
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        int target = step->kind == PLAN_MOVE
+                         ? model_find_id(tui->model, &plan->nodes[step->node].id)
+                         : MODEL_NOBODY;
+        const struct model_node *node = target != MODEL_NOBODY ? tui->model->nodes[target] : NULL;
+        if (node != NULL && (node->figures.keys > 0 || model_node_may_hide_keys(node))) {
+            key_counter_request_strays(tui->key_counter, &node->id);
+            dialog->counting = true;
+        }
+    }
+}
 
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
 {
@@ -59,6 +80,7 @@ static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
     struct slot_set named = plan_named_slots(&plan);
     free(dialog->baseline);
     dialog->baseline = baseline_take(tui->model, &named);
+    plan_dialog_count_targets(tui, dialog);
     return true;
 }
 
