@@ -55,7 +55,7 @@ struct plan_run {
     json_t *events;
 };
 
-static bool cli_plan_fail_outdated(struct cli *cli, const char *change)
+bool cli_plan_fail_outdated(struct cli *cli, const char *change)
 {
     cli_fail(cli, CLI_NOT_CONFIRMED,
         "this was not run, because the cluster has changed since you were asked: %s. Run the "

@@ -26,5 +26,7 @@ bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *questi
 int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context), void *context);
 /* The outcome that `slotctl resume` lists for a command that has ended with this exit code. */
 enum operation_outcome cli_plan_outcome(int code);
+/* Sets the error for a confirmation that this change has invalidated. Returns false. */
+bool cli_plan_fail_outdated(struct cli *cli, const char *change);
 
 #endif

@@ -353,7 +353,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     if (config_has_unpolled(cli->model, nodes) && cli_model(cli) == NULL)
         return CLI_NO_CONNECTION;
     config_announce(cli, nodes, request);
-    struct finding_text loss = config_loss_describe(cli->model, request->directive, request->to);
+    struct config_loss loss = config_loss_find(cli->model, request->directive, request->to, 0);
     if (loss.text[0] != '\0')
         cli_announce(cli, "warning: %s", loss.text);
     if (cli->options.dry_run)
@@ -364,7 +364,10 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
             "it at the prompt",
             loss.text, request->undo ? "undo" : "set");
     *accepts_loss |= loss.text[0] != '\0';
-    return cli_plan_confirm(cli, "Change it?") ? CLI_DONE : CLI_NOT_CONFIRMED;
+    if (!cli_plan_confirm(cli, "Change it?"))
+        return CLI_NOT_CONFIRMED;
+    loss = config_loss_find(cli->model, request->directive, request->to, loss.kinds);
+    return loss.kinds == 0 || cli_plan_fail_outdated(cli, loss.text) ? CLI_DONE : CLI_NOT_CONFIRMED;
 }
 
 static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,

@@ -180,17 +180,24 @@ static struct finding_text config_loss_describe_format(
     return text;
 }
 
-struct finding_text config_loss_describe(
-    const struct model *model, const char *directive, const json_t *to)
+struct config_loss config_loss_find(
+    const struct model *model, const char *directive, const json_t *to, unsigned known)
 {
-    struct finding_text text = config_loss_describe_sync(model, directive, to);
-    if (text.text[0] == '\0')
-        text = config_loss_describe_election(model, directive, to);
-    if (text.text[0] == '\0')
-        text = config_loss_describe_files(model, directive, to);
-    if (text.text[0] == '\0')
-        text = config_loss_describe_format(model, directive, to);
-    if (text.text[0] == '\0')
-        text = config_loss_describe_evictions(model, directive, to, false);
-    return text.text[0] != '\0' ? text : config_loss_describe_evictions(model, directive, to, true);
+    const struct finding_text texts[] = {
+        config_loss_describe_sync(model, directive, to),
+        config_loss_describe_election(model, directive, to),
+        config_loss_describe_files(model, directive, to),
+        config_loss_describe_format(model, directive, to),
+        config_loss_describe_evictions(model, directive, to, false),
+        config_loss_describe_evictions(model, directive, to, true),
+    };
+    struct config_loss loss = { 0 };
+    for (unsigned i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (texts[i].text[0] == '\0' || (known & 1U << i) != 0)
+            continue;
+        if (loss.kinds == 0)
+            text_print(loss.text, sizeof loss.text, "%s", texts[i].text);
+        loss.kinds |= 1U << i;
+    }
+    return loss;
 }

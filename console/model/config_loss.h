@@ -6,10 +6,15 @@
 #include "console/model/model.h"
 #include <jansson.h>
 
-/* Returns a warning if the values would make nodes evict keys, overwrite a file that may still
- * hold missing keys, or let a replica synchronize or take over with a loss; otherwise an empty
- * text. to: the new values, as strings by node ID. */
-struct finding_text config_loss_describe(
-    const struct model *model, const char *directive, const json_t *to);
+struct config_loss {
+    unsigned kinds;                         /* a bit for each kind of loss; 0: none is foreseen */
+    char text[sizeof(struct finding_text)]; /* a warning about the first; or empty */
+};
+
+/* Finds out whether the values would make nodes evict keys, overwrite a file that may still hold
+ * missing keys, or let a replica synchronize or take over with a loss. to: the new values, as
+ * strings by node ID. known: the kinds to leave out, from an earlier result. */
+struct config_loss config_loss_find(
+    const struct model *model, const char *directive, const json_t *to, unsigned known);
 
 #endif

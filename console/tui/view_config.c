@@ -27,6 +27,7 @@ struct view_config {
     struct list list;
     struct config_change *change; /* in progress; NULL: none */
     const char *result;           /* the message when that change has succeeded */
+    unsigned known_losses;        /* config_loss.kinds when the last dialog was opened */
 };
 
 static void *view_config_open(struct tui *tui)
@@ -148,6 +149,13 @@ static struct config_node *view_config_nodes(const struct view_config *view, siz
 static void view_config_start(struct view_config *view, struct config_request *request)
 {
     struct error error;
+    struct config_loss loss =
+        config_loss_find(view->tui->model, request->directive, request->to, view->known_losses);
+    if (loss.kinds != 0) {
+        tui_show_message(
+            view->tui, MODEL_BAD, "nothing was changed, because of a new risk: %s", loss.text);
+        return;
+    }
     struct config_node *nodes = view_config_nodes(view, &request->count);
     request->nodes = nodes;
     view->change =
@@ -189,10 +197,19 @@ static void view_config_set(struct tui *tui, void *context, int answer)
     json_decref(to);
 }
 
+/* The risks of a change depend on other directives, too. */
+static void view_config_watch(const struct tui *tui, struct choice_dialog *dialog, void *context)
+{
+    model_poll_ask_settings(tui->live);
+}
+
 static void view_config_warn(
     struct tui *tui, struct choice_dialog *dialog, const char *directive, const json_t *to)
 {
-    struct finding_text loss = config_loss_describe(tui->model, directive, to);
+    struct view_config *view = tui->views[VIEW_CONFIG].state;
+    struct config_loss loss = config_loss_find(tui->model, directive, to, 0);
+    view->known_losses = loss.kinds;
+    choice_dialog_set_update(dialog, view_config_watch);
     if (loss.text[0] != '\0')
         choice_dialog_set_warning(dialog, "%s.", loss.text);
     if (config_change_note(directive) != NULL)

@@ -1,4 +1,5 @@
 /* A confirmation is valid only for the state of the cluster that the user was shown. */
+#include "tests/support/dashboard.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -126,4 +127,43 @@ Test(console_confirmation, an_earlier_line_of_a_batch_does_not_invalidate_it, CA
         path, scratch_printf("config set maxmemory 1gb --yes\nreshard --to %d --range 0\n",
                   node_port(cluster->nodes[1])));
     confirm(ask(cluster, scratch_printf("batch %s", path)), "ended: 0");
+}
+
+static struct terminal *open_dashboard(struct node *node)
+{
+    struct terminal *terminal =
+        terminal_start(160, 30, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    return terminal;
+}
+
+Test(console_confirmation, a_new_risk_invalidates_the_change_of_a_directive, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory 20mb\n");
+    struct node *node = cluster->nodes[0];
+    cr_assert_eq(slotctl("-p %d --yes config set maxmemory 33mb", node_port(node)), 0);
+    struct terminal *command = ask(cluster, "config undo"), *dashboard = open_dashboard(node);
+    press(dashboard, "7", "acl-pubsub-default");
+    press(dashboard, "u", "maxmemory was changed");
+    node_expect(node, "20000001", "SETRANGE b 20000000 x");
+    confirm(command, "this was not run");
+    node_expect(node, "OK", "CLUSTER DELSLOTS 0"); /* shows when the dashboard has polled again */
+    terminal_wait(dashboard, SHOW_MS, "slot 0");
+    press(dashboard, "Down Enter", "because of a new risk");
+    node_expect(node, "1", "DBSIZE");
+    quit(dashboard);
+}
+
+Test(console_confirmation, the_dashboard_counts_the_stray_keys_of_a_target_first, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
+    struct node *target = cluster->nodes[1];
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", "SET b old");
+    node_expect(target, "OK", "CLUSTER SETSLOT 3300 STABLE");
+    struct terminal *terminal = open_dashboard(target);
+    enter(terminal, ":mark 3300", "r reshard");
+    enter(terminal, scratch_printf(":reshard %d", node_port(target)), "already has keys");
+    terminal_end(terminal);
 }
