@@ -322,8 +322,9 @@ static void findings_add_wrong_shard(
             finding_node_name(model, i).text);
         memcpy(advice, finding->advice, sizeof advice);
         finding_advise(finding,
-            "copy the files of the shard's other nodes before you start any of them; slotctl "
-            "restore FILE --missing restores the keys. As for the misplaced keys: %s",
+            "copy the files of the shard's other nodes now, and before you start any of them. On "
+            "those that haven't synchronized yet, also run SAVE, and copy the new file; slotctl "
+            "restore FILE --missing restores its keys. As for the misplaced keys: %s",
             advice);
         finding->severity = FINDING_PROBLEM;
         return;

@@ -425,7 +425,8 @@ Test(console_findings, the_keys_of_a_former_replica_are_merged_only_on_request, 
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     node_expect(old, "1", "DEL {06S}");
     wait_until(20000, node_has_role(next, "slave"));
-    expect_found(node_port(old), "keys-elsewhere", "warning", "may be outdated");
+    expect_found(node_port(old), "keys-elsewhere", "problem",
+        "may be outdated. It seems to have taken over with the data of");
     cr_expect_eq(
         slotctl("-p %d fix keys-elsewhere --yes", node_port(old)), 1, "%s", slotctl_output);
     wait_until(20000, cluster_sees(old, next, "slave"));

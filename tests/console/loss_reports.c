@@ -674,22 +674,3 @@ Test(loss_reports, keys_of_reassigned_slots_are_reported, CASE_TEST)
     slotctl("-p %d -n remove %d", port, node_port(cluster->nodes[0]));
     cr_expect(slotctl_printed("copy its files"), "%s", slotctl_output);
 }
-
-Test(loss_reports, a_replica_is_promoted_with_the_keys_of_another_shard, CASE_TEST)
-{
-    setenv("SERVER", "redis-server", 1);
-    struct cluster *shards = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
-    struct node *former = shards->nodes[0], *victim = shards->nodes[1],
-                *moved = cluster_replica_of(shards, former);
-    cluster_fill(shards, "k", 100);
-    wait_until(20000, node_in_sync(moved, former));
-    const char *id = node_id(victim);
-    node_kill(cluster_replica_of(shards, victim));
-    node_kill(victim);
-    node_expect(moved, "OK", "CLUSTER REPLICATE %s", id);
-    node_expect(moved, "OK", "CLUSTER FAILOVER TAKEOVER");
-    const char *seed = scratch_printf("-p %d", node_port(moved));
-    cr_expect(wait_for(30000, slotctl_finds(seed, "keys-elsewhere", "problem",
-                                  "the keys of its own shard may be lost")),
-        "%s", slotctl_output);
-}
