@@ -575,6 +575,7 @@ void last_seen_save_abandoned(
 bool last_seen_check_readable(const struct model *model, struct error *error)
 {
     return model->state_error.text[0] == '\0' ||
-           error_set(error, "%s. It may show that keys are at risk, so make it readable first",
+           error_set(error,
+               "%s. slotctl's state may show that keys are at risk, so correct that first",
                model->state_error.text);
 }

@@ -147,7 +147,7 @@ static bool local_read_setting(const char *dir, uint16_t port, const char *direc
     bool is_final = true;
     while (fgets(line, sizeof line, file) != NULL) {
         char name[32], word[VALUE_MAX];
-        if (sscanf(line, "%31s%*[ \t\"]%63[^ \t\r\n\"]", name, word) != 2)
+        if (sscanf(line, "%31s%*[ \t\"']%63[^ \t\r\n\"']", name, word) != 2)
             continue;
         if (bytes_is(bytes_of(name), directive)) {
             memcpy(value, word, sizeof word);

@@ -124,6 +124,8 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
     shell_run(20000, NULL, "echo include /dev/null >>nodes/%d/node.conf", port);
     cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
+    shell_run(20000, NULL, "echo \"appendonly 'yes'\" >>nodes/%d/node.conf", port);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 1, "%s", slotctl_output);
     shell_run(20000, NULL, "echo appendonly no >>nodes/%d/node.conf", port);
     shell_run(20000, NULL, "redis-cli -p %d CONFIG SET bind 127.0.0.2", port + 1);
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("can't check"), "%s",
@@ -134,7 +136,7 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
                   slotctl_printed("no node was stopped"),
         "%s", slotctl_output);
     shell_run(20000, NULL, "ln -sf last_seen.json $XDG_STATE_HOME/slotctl/last_seen.json");
-    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("make it readable"), "%s",
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("correct that first"), "%s",
         slotctl_output);
     shell_run(20000, NULL, "rm $XDG_STATE_HOME/slotctl/last_seen.json");
     cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
