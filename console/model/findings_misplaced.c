@@ -306,12 +306,14 @@ static void findings_add_wrong_shard(
     struct finding *finding, const struct model *model, int index, int64_t misplaced)
 {
     const struct model_node *node = model->nodes[index];
-    if (node->slot_count == 0 || node->figures.second_offset <= 0 ||
+    if (model_node_is_slotd(node) || node->slot_count == 0 || node->figures.second_offset <= 0 ||
         2 * misplaced <= node->figures.keys)
         return;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
-        if (other->slot_count == 0 || !finding_has_figures(other) ||
+        if (other->slot_count == 0 ||
+            (finding->slots != NULL && !slot_set_overlaps(finding->slots, &other->slots)) ||
+            !finding_has_figures(other) ||
             strcmp(other->figures.replid, node->figures.replid2) != 0)
             continue;
         char advice[sizeof finding->advice];
