@@ -353,7 +353,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     if (config_has_unpolled(cli->model, nodes) && cli_model(cli) == NULL)
         return CLI_NO_CONNECTION;
     config_announce(cli, nodes, request);
-    struct config_loss loss = config_loss_find(cli->model, request->directive, request->to, 0);
+    struct config_loss loss = config_loss_find(cli->model, request->directive, request->to, NULL);
     if (loss.text[0] != '\0')
         cli_announce(cli, "warning: %s", loss.text);
     if (cli->options.dry_run)
@@ -366,7 +366,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     *accepts_loss |= loss.text[0] != '\0';
     if (!cli_plan_confirm(cli, "Change it?"))
         return CLI_NOT_CONFIRMED;
-    loss = config_loss_find(cli->model, request->directive, request->to, loss.kinds);
+    loss = config_loss_find(cli->model, request->directive, request->to, &loss);
     return loss.kinds == 0 || cli_plan_fail_outdated(cli, loss.text) ? CLI_DONE : CLI_NOT_CONFIRMED;
 }
 

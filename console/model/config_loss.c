@@ -8,8 +8,9 @@
 #include "console/model/recovery.h"
 #include <string.h>
 
-static struct finding_text config_loss_describe_evictions(
-    const struct model *model, const char *directive, const json_t *to, bool promoted)
+/* Adds the bytes to *total. */
+static struct finding_text config_loss_describe_evictions(const struct model *model,
+    const char *directive, const json_t *to, bool promoted, int64_t *total)
 {
     struct finding_text text = { "" };
     struct format size;
@@ -32,6 +33,7 @@ static struct finding_text config_loss_describe_evictions(
             first = i;
         bytes += own;
     }
+    *total += bytes;
     if (count > 1)
         text_print(others, sizeof others, " and %d other node%s", count - 1, count > 2 ? "s" : "");
     if (count > 0)
@@ -180,23 +182,31 @@ static struct finding_text config_loss_describe_format(
     return text;
 }
 
-struct config_loss config_loss_find(
-    const struct model *model, const char *directive, const json_t *to, unsigned known)
+struct config_loss config_loss_find(const struct model *model, const char *directive,
+    const json_t *to, const struct config_loss *known)
 {
+    enum { SLACK_BYTES = 1 << 20 };
+    struct config_loss loss = { 0 };
+    struct finding_text later = { "" }, now = config_loss_describe_evictions(
+                                            model, directive, to, false, &loss.evicted);
+    if (now.text[0] == '\0')
+        later = config_loss_describe_evictions(model, directive, to, true, &loss.evicted);
     const struct finding_text texts[] = {
         config_loss_describe_sync(model, directive, to),
         config_loss_describe_election(model, directive, to),
         config_loss_describe_files(model, directive, to),
         config_loss_describe_format(model, directive, to),
-        config_loss_describe_evictions(model, directive, to, false),
-        config_loss_describe_evictions(model, directive, to, true),
+        now,
+        later,
     };
-    struct config_loss loss = { 0 };
+    unsigned left_out =
+        known != NULL && loss.evicted / 2 <= known->evicted + SLACK_BYTES ? known->kinds : 0;
+    size_t len = 0;
     for (unsigned i = 0; i < sizeof texts / sizeof *texts; i++) {
-        if (texts[i].text[0] == '\0' || (known & 1U << i) != 0)
+        if (texts[i].text[0] == '\0' || (left_out & 1U << i) != 0)
             continue;
-        if (loss.kinds == 0)
-            text_print(loss.text, sizeof loss.text, "%s", texts[i].text);
+        len += text_print(loss.text + len, sizeof loss.text - len, "%s%s",
+            len > 0 ? ". Also, " : "", texts[i].text);
         loss.kinds |= 1U << i;
     }
     return loss;

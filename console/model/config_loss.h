@@ -7,14 +7,16 @@
 #include <jansson.h>
 
 struct config_loss {
-    unsigned kinds;                         /* a bit for each kind of loss; 0: none is foreseen */
-    char text[sizeof(struct finding_text)]; /* a warning about the first; or empty */
+    unsigned kinds;  /* a bit for each kind of loss; 0: none is foreseen */
+    int64_t evicted; /* bytes, on all nodes */
+    char text[2 * sizeof(struct finding_text)]; /* a warning; or empty */
 };
 
 /* Finds out whether the values would make nodes evict keys, overwrite a file that may still hold
  * missing keys, or let a replica synchronize or take over with a loss. to: the new values, as
- * strings by node ID. known: the kinds to leave out, from an earlier result. */
-struct config_loss config_loss_find(
-    const struct model *model, const char *directive, const json_t *to, unsigned known);
+ * strings by node ID. known: an earlier result, or NULL. Its kinds are left out, unless the
+ * evictions have more than doubled. */
+struct config_loss config_loss_find(const struct model *model, const char *directive,
+    const json_t *to, const struct config_loss *known);
 
 #endif

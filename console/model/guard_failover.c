@@ -198,7 +198,9 @@ bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
-    if (request->peer_empty && recovery.undoes_writes)
+    bool has_grown = request->peer_keys_max > 0 && !model->nodes[request->node]->figures.link_up &&
+                     model->nodes[primary]->figures.keys > request->peer_keys_max;
+    if (has_grown || (request->peer_empty && recovery.undoes_writes))
         return error_set(error,
             "%s has received keys since the plan was made, and this would delete them. Run slotctl "
             "check now: it shows how to keep the keys of both nodes",

@@ -51,7 +51,7 @@ static bool plan_repair_set(
     json_t *values = json_object();
     for (size_t i = 0; i < repair->plan->node_count; i++)
         json_object_set_new(values, repair->plan->nodes[i].id.text, json_string(step->value));
-    struct config_loss loss = config_loss_find(repair->model, directive, values, 0);
+    struct config_loss loss = config_loss_find(repair->model, directive, values, NULL);
     json_decref(values);
     if (loss.text[0] != '\0')
         return error_set(

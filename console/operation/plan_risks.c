@@ -435,11 +435,13 @@ bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, st
 {
     if (plan->kind == PLAN_REPAIR) /* it may be meant to merge such keys */
         return true;
+    size_t shown = strlen(plan->notes); /* a warning that is added now would go unread */
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
         if (!move.step->resumed && move.to != MODEL_NOBODY &&
             !plan_risks_check_target(plan, model, &move, error))
             return false;
-    return true;
+    return plan->notes[shown] == '\0' ||
+           error_set(error, "a target has received keys in some of these slots");
 }
 
 static void plan_risks_note_losses(struct plan *plan, const struct model *model)

@@ -24,7 +24,7 @@ struct confirmation {
     struct node_id id;
     struct shown_loss {
         char text[sizeof((struct plan *)NULL)->losses];
-        int64_t strays;
+        int64_t strays, peer_keys_max;
     } losses[PLAN_FAILOVER_TAKEOVER + 1]; /* by mode */
 };
 
@@ -40,9 +40,10 @@ static bool action_failover_plan(
                : plan_failover(model, node, mode, plan, error);
 }
 
-static bool action_failover_check_shown(
-    const struct plan *plan, const struct shown_loss *shown, struct error *error)
+static bool action_failover_limit_to_shown(
+    struct plan *plan, const struct shown_loss *shown, struct error *error)
 {
+    plan->steps[0].peer_keys_max = shown->peer_keys_max;
     return (strstr(shown->text, plan_losses(plan)) != NULL &&
                plan->steps[0].strays <= shown->strays) ||
            error_set(error, "the plan is outdated and was not run: it would now lose other data");
@@ -60,7 +61,7 @@ static void action_failover_start(struct tui *tui, void *context, int answer)
     }
     if (action_failover_plan(tui->model, node, answer, &plan, &error) &&
         plan_failover_check_consent(tui->model, &plan, &error) &&
-        action_failover_check_shown(&plan, &confirmed->losses[answer & ~ACCEPTS_LOSS], &error))
+        action_failover_limit_to_shown(&plan, &confirmed->losses[answer & ~ACCEPTS_LOSS], &error))
         tasks_start(tui->tasks, &plan);
     else
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
@@ -83,6 +84,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     struct shown_loss *shown = &confirmation->losses[mode];
     snprintf(shown->text, sizeof shown->text, "%s", plan_losses(&plan));
     shown->strays = plan.steps[0].strays;
+    shown->peer_keys_max = plan.steps[0].peer_keys_max;
     struct buffer summary = { 0 };
     plan_write_summary(&plan, &summary);
     buffer_terminate(&summary);

@@ -25,9 +25,9 @@ struct view_config {
     uint64_t changes; /* of the answers that the items were read from */
     struct directives directives;
     struct list list;
-    struct config_change *change; /* in progress; NULL: none */
-    const char *result;           /* the message when that change has succeeded */
-    unsigned known_losses;        /* config_loss.kinds when the last dialog was opened */
+    struct config_change *change;  /* in progress; NULL: none */
+    const char *result;            /* the message when that change has succeeded */
+    struct config_loss shown_loss; /* in the last dialog */
 };
 
 static void *view_config_open(struct tui *tui)
@@ -150,7 +150,7 @@ static void view_config_start(struct view_config *view, struct config_request *r
 {
     struct error error;
     struct config_loss loss =
-        config_loss_find(view->tui->model, request->directive, request->to, view->known_losses);
+        config_loss_find(view->tui->model, request->directive, request->to, &view->shown_loss);
     if (loss.kinds != 0) {
         tui_show_message(
             view->tui, MODEL_BAD, "nothing was changed, because of a new risk: %s", loss.text);
@@ -207,8 +207,8 @@ static void view_config_warn(
     struct tui *tui, struct choice_dialog *dialog, const char *directive, const json_t *to)
 {
     struct view_config *view = tui->views[VIEW_CONFIG].state;
-    struct config_loss loss = config_loss_find(tui->model, directive, to, 0);
-    view->known_losses = loss.kinds;
+    struct config_loss loss = config_loss_find(tui->model, directive, to, NULL);
+    view->shown_loss = loss;
     choice_dialog_set_update(dialog, view_config_watch);
     if (loss.text[0] != '\0')
         choice_dialog_set_warning(dialog, "%s.", loss.text);

@@ -167,3 +167,22 @@ Test(console_confirmation, the_dashboard_counts_the_stray_keys_of_a_target_first
     enter(terminal, scratch_printf(":reshard %d", node_port(target)), "already has keys");
     terminal_end(terminal);
 }
+
+Test(console_confirmation, a_loss_that_has_grown_invalidates_it, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, quick_sync);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "20000001", "SETRANGE a 20000000 x");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(primary, "OK", "SET missed value");
+    wait_until(20000, node_info_is(replica, "master_link_status", "down"));
+    struct terminal *takeover = ask(cluster,
+                        scratch_printf("failover %d --takeover --accept-loss", node_port(replica))),
+                    *config = ask(cluster, "config set maxmemory 20mb");
+    cluster_fill(cluster, "new", 200);
+    node_expect(primary, "90000001", "SETRANGE b 90000000 x");
+    confirm(config, "this was not run");
+    confirm(takeover, "has received keys since the plan was made");
+}

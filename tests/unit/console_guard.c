@@ -704,7 +704,7 @@ static void expect_change_warning(
     int port, const char *directive, const char *value, const char *part)
 {
     json_t *to = json_pack("{s:s}", fake_cluster_id(port - 7001), value);
-    struct config_loss loss = config_loss_find(model, directive, to, 0);
+    struct config_loss loss = config_loss_find(model, directive, to, NULL);
     cr_expect(
         part != NULL ? strstr(loss.text, part) != NULL : loss.text[0] == '\0', "%s", loss.text);
     json_decref(to);
