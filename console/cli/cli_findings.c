@@ -53,9 +53,26 @@ static bool cli_findings_awaits_growth(const struct model *model, const struct m
                node->figures_at >= model->merged_at);
 }
 
+/* Whether a last copy is about to be overwritten. Its finding must not wait for any other. */
+static bool cli_findings_are_urgent(const struct model *model)
+{
+    for (size_t i = 0; i < model->findings.count; i++) {
+        const struct finding *finding = model->findings.items[i];
+        int node = strcmp(finding->row->name, "last-copy") == 0
+                       ? model_find_id(model, &finding->node)
+                       : MODEL_NOBODY;
+        if (node != MODEL_NOBODY && model->nodes[node]->syncs &&
+            !model_node_is_slotd(model->nodes[node]))
+            return true;
+    }
+    return false;
+}
+
 bool cli_findings_have_settled(void *context)
 {
     const struct model *model = context;
+    if (cli_findings_are_urgent(model))
+        return true;
     const struct findings *findings = &model->findings;
     for (size_t i = findings->count; i < findings->total; i++)
         if (findings->items[i]->row->settle_ms < FINDINGS_BRIEF_MS)
@@ -110,7 +127,7 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
         model_poll_monitor(model);
     cli_findings_count_keys(cli);
     cli_findings_merge_again(cli, model);
-    if (ping_sample_take(model))
+    if (!cli_findings_are_urgent(model) && ping_sample_take(model))
         cli_findings_merge_again(cli, model);
     client_run_until(
         cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : FINDINGS_BRIEF_MS);
@@ -119,7 +136,8 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
 
 static bool cli_findings_are_certain(void *context)
 {
-    return !findings_flapping_leaves_doubt(context) && !lost_keys_are_in_doubt(context);
+    return cli_findings_are_urgent(context) ||
+           (!findings_flapping_leaves_doubt(context) && !lost_keys_are_in_doubt(context));
 }
 
 /* If different findings take turns, none may ever last long enough. So in the end, the next one
