@@ -198,13 +198,20 @@ bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
-    bool has_grown = request->peer_keys_max > 0 && !model->nodes[request->node]->figures.link_up &&
+    /* The user has agreed to lose the primary's writes. After a refusal, a sync would lose more. */
+    bool saves_more =
+        !request->peer_empty && request->peer_keys_max > 0 &&
+        recovery_is_last_copy(model, request->node) &&
+        model->nodes[request->node]->figures.keys > model->nodes[primary]->figures.keys;
+    bool has_grown = !saves_more && request->peer_keys_max > 0 &&
+                     !model->nodes[request->node]->figures.link_up &&
                      model->nodes[primary]->figures.keys > request->peer_keys_max;
     if (has_grown || (request->peer_empty && recovery.undoes_writes))
         return error_set(error,
-            "%s has received keys since the plan was made, and this would delete them. Run slotctl "
-            "check now: it shows how to keep the keys of both nodes",
-            finding_node_name(model, primary).text);
+            "%s has received keys since the plan was made, and this would delete them. To keep the "
+            "keys of both nodes, run SAVE on %s at once and copy its RDB file, because it may be "
+            "about to synchronize. Then run slotctl check",
+            finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
         return error_set(error,
             "%s still follows %s, which has been replaced, so a takeover would lose all writes "
@@ -241,7 +248,8 @@ bool guard_check_take_over(
     /* A copy counts as outdated after a while, but it lacks nothing that an empty primary has. */
     bool is_only_copy =
         recovery_is_last_copy(model, request->node) && model->nodes[primary]->figures.keys == 0;
-    if (recovery.copy < request->copy && (!is_only_copy || recovery.copy == RECOVERY_NO_COPY))
+    if (recovery.copy < request->copy &&
+        ((!is_only_copy && !saves_more) || recovery.copy == RECOVERY_NO_COPY))
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,
                          "%s. slotctl fix slots-not-served shows how to accept the loss of these "

@@ -186,3 +186,21 @@ Test(console_confirmation, a_loss_that_has_grown_invalidates_it, CASE_TEST)
     confirm(config, "this was not run");
     confirm(takeover, "has received keys since the plan was made");
 }
+
+Test(console_confirmation, new_writes_do_not_keep_the_last_copy_from_taking_over, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 1, "%scluster-node-timeout 60000\n", quick_sync);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "old", 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "SET new value"), "OK") == 0);
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("failover %d --takeover --accept-loss", node_port(replica)));
+    cluster_fill(cluster, "new", 200);
+    confirm(terminal, "is primary after");
+    node_expect(replica, "1000", "DBSIZE");
+}
