@@ -333,7 +333,8 @@ static int config_change_all(void *context)
     return run.error[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", run.error);
 }
 
-/* Such a node may have answered CONFIG GET since, and would appear to have no keys to lose. */
+/* A node that has missed its poll may have answered CONFIG GET since. It would appear to have no
+ * keys to lose. */
 static bool config_has_unpolled(const struct model *model, const struct cli_nodes *nodes)
 {
     for (size_t i = 0; i < model->node_count; i++)
@@ -367,7 +368,10 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     if (!cli_plan_confirm(cli, "Change it?"))
         return CLI_NOT_CONFIRMED;
     loss = config_loss_find(cli->model, request->directive, request->to, &loss);
-    return loss.kinds == 0 || cli_plan_fail_outdated(cli, loss.text) ? CLI_DONE : CLI_NOT_CONFIRMED;
+    if (loss.kinds == 0)
+        return CLI_DONE;
+    cli_plan_fail_outdated(cli, loss.text);
+    return CLI_NOT_CONFIRMED;
 }
 
 static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,

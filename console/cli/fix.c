@@ -440,8 +440,8 @@ static void fix_print_end(const struct fix *fix)
     if (others && !fix->cli->options.dry_run &&
         (fix->arguments->count > 0 || !slot_set_is_empty(&fix->range)))
         cli_print(fix->cli,
-            "this applies only to the findings that you have selected: slotctl "
-            "check reports others. The most serious is: %s\n",
+            "this applies only to the findings that you have selected: slotctl check reports "
+            "others. The most serious is: %s\n",
             fix->cli->model->verdict.text);
 }
 

@@ -30,8 +30,8 @@ int64_t capacity_slot_overhead(const struct model_node *node)
     return strncmp(version, "redis ", 6) == 0 && strverscmp(version, "redis 8") >= 0 ? 2500 : 0;
 }
 
-/* How many keys the node would evict, or 0 if that can't be estimated. It may choose among all keys,
- * or begin with those that it had before, as with LRU; the higher number counts. */
+/* How many keys the node would evict, or 0 if that can't be estimated. It may choose among all
+ * keys, or begin with those that it had before, as with LRU; the higher number counts. */
 static int64_t capacity_count_evicted(
     const struct model_node *node, struct capacity_arrival arrival)
 {

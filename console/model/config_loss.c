@@ -187,8 +187,9 @@ struct config_loss config_loss_find(const struct model *model, const char *direc
 {
     enum { SLACK_BYTES = 1 << 20 };
     struct config_loss loss = { 0 };
-    struct finding_text later = { "" }, now = config_loss_describe_evictions(
-                                            model, directive, to, false, &loss.evicted);
+    struct finding_text later = { "" };
+    struct finding_text now =
+        config_loss_describe_evictions(model, directive, to, false, &loss.evicted);
     if (now.text[0] == '\0')
         later = config_loss_describe_evictions(model, directive, to, true, &loss.evicted);
     const struct finding_text texts[] = {

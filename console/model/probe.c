@@ -79,8 +79,8 @@ static int64_t probe_pause(const struct model_probe *probe)
 static void probe_finish(struct model_probe *probe)
 {
     bool is_partial = probe->is_partial && probe->node->contact == MODEL_ANSWERED;
-    enum model_contact contact =
-        probe->node->contact; /* with TLS, a reset can look like a refusal */
+    /* With TLS, a reset can look like a refused certificate. */
+    enum model_contact contact = probe->node->contact;
     bool was_reset = (contact == MODEL_NO_CONNECTION || contact == MODEL_TLS_REFUSED) &&
                      probe->node->contact_since >= probe->started && probe->repeats == 0 &&
                      client_now() - probe->started < probe->probing->limit_ms / 2;

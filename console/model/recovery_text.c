@@ -580,8 +580,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             recovery->copy != RECOVERY_FULL_COPY))
         len += text_print(text + len, size - len,
             "if %s was writing an append-only file when it stopped (that file and its nodes.conf "
-            "must still exist, and its log must show no write "
-            "errors; if that file was enabled with CONFIG SET, it must also show a finished "
+            "must still exist, and its log must show no write errors; if that file was enabled "
+            "with CONFIG SET, it must also show a finished "
             "rewrite), start %s again with appendonly yes. Otherwise, ",
             name.text, name.text);
     if (recovery->file_may_be_newer)

@@ -20,8 +20,8 @@ bool interrupted_write_hint(const struct model *model, struct buffer *out);
 /* A primary that has restarted since an unfinished operation began to move slots from or to it, and
  * had no append-only file then; or MODEL_NOBODY. */
 int interrupted_find_restarted(const struct model *model);
-/* Sets unsynced_by of all nodes.
- * Sets `unreadable`, which may be NULL, if the files of operations can't be read. */
+/* Sets unsynced_by of all nodes. Sets `unreadable`, which may be NULL, if the files of operations
+ * can't be read. */
 void interrupted_mark_unsynced(struct model *model, struct error *unreadable);
 /* Forgets the operations that have left this node without the full sync that it has now had. */
 void interrupted_forget_unsynced(const struct model *model, const struct node_id *id);

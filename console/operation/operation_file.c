@@ -270,7 +270,8 @@ static void operation_file_try_reading_all(struct operation_entries *entries)
     }
 }
 
-/* Most callers only search the entries. An error that persists is reported as state-unreadable. */
+/* Most callers can't report an error, so this tries twice. An error that persists is reported as
+ * state-unreadable. */
 void operation_file_read_all(struct operation_entries *entries)
 {
     operation_file_try_reading_all(entries);

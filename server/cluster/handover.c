@@ -23,8 +23,8 @@
  * takes the slots if the claim turns up before that.
  *
  * Conversely, a target may announce a claim that it can't save, and then restart. The source has
- * deleted its keys by then, and no node claims the slots, so the target keeps its copy as leftovers. It
- * doesn't take the slots, because it can't tell whether another node has served them since. */
+ * deleted its keys by then, and no node claims the slots, so the target keeps its copy as leftovers.
+ * It doesn't take the slots, because another node may have served them since. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"
