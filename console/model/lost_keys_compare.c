@@ -163,6 +163,16 @@ static unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const 
     return i;
 }
 
+/* Whether the primary has restarted without any keys, and still has more than half as many slots as
+ * before. A move that slotctl hasn't recorded is unlikely to explain that. */
+static bool lost_keys_is_emptied_after_move(const struct model_node *primary)
+{
+    const struct model_last_seen *seen = &primary->last_seen;
+    return seen->slots > 0 && !seen->is_replica && 2 * primary->slot_count > seen->slots &&
+           seen->keys > FEW && strcmp(seen->run_id, primary->run_id) != 0 &&
+           recovery_started_empty(primary);
+}
+
 /* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen
  * on a replica. */
 static struct lost_keys_sets lost_keys_find_sets(
@@ -170,6 +180,8 @@ static struct lost_keys_sets lost_keys_find_sets(
 {
     const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
                                  *replica = lost_keys_find_in_role(model, primary, true);
+    if (owner == NULL && replica == NULL && lost_keys_is_emptied_after_move(primary))
+        owner = &primary->last_seen;
     if (replica != NULL && (owner == NULL || (!owner->is_split && replica->wall >= owner->wall &&
                                                  lost_keys_has_later_writes(replica, owner))))
         return (struct lost_keys_sets){ { replica }, 1 };
@@ -591,7 +603,8 @@ static struct model_event lost_keys_describe(
     const struct model_node *node = model->nodes[index];
     const struct model_last_seen *seen = fate->seen;
     int64_t left = fate->keys - fate->lost;
-    bool may_have_moved = lost_keys_may_have_moved(model, node) && left > 0;
+    bool may_have_moved = (lost_keys_may_have_moved(model, node) && left > 0) ||
+                          !lost_keys_has_same_slots(seen, node);
     bool may_have_expired = /* their TTL may be a guess, see lost_keys_summarize */
         seen->is_replica && 2 * left >= seen->keys - seen->expires;
     /* Its history ends too early. Clients may still have caused a smaller difference. */

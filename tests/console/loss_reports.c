@@ -674,3 +674,21 @@ Test(loss_reports, keys_of_reassigned_slots_are_reported, CASE_TEST)
     slotctl("-p %d -n remove %d", port, node_port(cluster->nodes[0]));
     cr_expect(slotctl_printed("copy its files"), "%s", slotctl_output);
 }
+
+Test(loss_reports, a_move_by_another_tool_does_not_hide_an_empty_restart, CASE_TEST)
+{
+    struct cluster *shards = cluster_start(2, 0, "");
+    struct node *source = shards->nodes[0], *target = shards->nodes[1];
+    const char *seed = scratch_printf("-p %d", node_port(target));
+    cluster_fill(shards, "{b}", 100);
+    slotctl("%s check", seed);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    node_kill(source);
+    node_restart(source);
+    cluster_wait_ok(shards, 30000);
+    cr_expect(slotctl_finds(
+                  seed, "keys-lost", "problem", "100 of 100 keys, unless they had been migrated"),
+        "%s", slotctl_output);
+}

@@ -327,7 +327,7 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
     struct slot_set *slots = &come_back(restarted)->slots;
     slot_set_remove(slots, 5460);
     slot_set_add(slots, 9000);
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "the keys may have moved with a slot");
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "had been migrated") != NULL);
     come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL");
     come_back("run_id:b\r\nrdb_last_load_keys_loaded:5461");
@@ -379,8 +379,8 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
         node->last_seen.average_ttl = minutes * 60000L;
         cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
     }
-    come_back(restarted)->last_seen.slots++;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
+    come_back(restarted)->last_seen.slots *= 2;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a large reshard");
     come_back(restarted);
     fake_cluster_say(model, 7005,
         "role:slave\r\nmaster_link_status:down\r\n"
