@@ -40,8 +40,9 @@ static bool down_check_node(
         appendonly[0] != '\0' ? strcmp(appendonly, "no") == 0 : its->figures.aof == MODEL_AOF_OFF;
     if (is_off && local_may_enable_aof(dir, port))
         return error_set(error,
-            "node %u is running with appendonly no, but its node.conf may have yes, so a restart "
-            "could lose its latest writes. First put \"appendonly no\" at the end of that file",
+            "node %u is running with appendonly no, but its node.conf may set appendonly yes, so a "
+            "restart could lose its latest writes. First add \"appendonly no\" to the end of that "
+            "file",
             port);
     if ((!finding_has_figures(its) || appendonly[0] == '\0') && !local_has_aof(dir, port))
         return error_set(error,

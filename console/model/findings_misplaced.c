@@ -324,8 +324,8 @@ static void findings_add_wrong_shard(
             finding_node_name(model, i).text);
         memcpy(advice, finding->advice, sizeof advice);
         finding_advise(finding,
-            "copy the files of the shard's other nodes now, and before you start any of them. On "
-            "those that haven't synchronized yet, also run SAVE, and copy the new file; slotctl "
+            "back up the files of the shard's other nodes now, before you start any that are down. "
+            "On those that haven't synchronized yet, also run SAVE, and copy the new file; slotctl "
             "restore FILE --missing restores its keys. As for the misplaced keys: %s",
             advice);
         finding->severity = FINDING_PROBLEM;

@@ -198,7 +198,8 @@ bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
-    /* The user has agreed to lose the primary's writes. After a refusal, a sync would lose more. */
+    /* The user has accepted the loss of the primary's writes. If the takeover were refused, the
+     * replica would synchronize, and lose even more keys. */
     bool saves_more =
         !request->peer_empty && request->peer_keys_max > 0 &&
         recovery_is_last_copy(model, request->node) &&

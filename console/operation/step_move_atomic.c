@@ -372,7 +372,7 @@ static void step_atomic_on_polled(
     step_move_repeat_name(operation);
     if (error != NULL) {
         step_log(operation,
-            "warning: the state of the migration can't be read; it may still be running");
+            "warning: can't get the status of the migration, which may still be running");
         step_atomic_end_batch(operation, step_atomic_at_leader(operation), bytes_of(error));
     } else if (atomic->is_unconfirmed &&
                !step_atomic_find_job(operation, reply, &atomic->batch, true, &job, &running)) {

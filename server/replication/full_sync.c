@@ -269,8 +269,8 @@ static void full_sync_report_unloaded(void)
     data_set_check_rdb(unloaded_path, false, &keys, &ignored);
     rdb_copy_note(unloaded_path, keys, origin.id, origin.offset);
     log_write(LOG_WARNING,
-        "A snapshot from the primary may have keys that the other files lack. It has been kept as "
-        "%s",
+        "The snapshot received from the primary may contain keys that are in no other file on this "
+        "node, so it has been kept as %s",
         unloaded_path);
 }
 

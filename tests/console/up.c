@@ -109,8 +109,8 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
         slotctl("-p %d config set save '' --rewrite --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d config set appendonly no --yes", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec SET b value", port), 0, "%s", slotctl_output);
-    cr_expect(
-        slotctl("down --dir nodes --yes") == 1 && slotctl_printed("its node.conf may have yes"),
+    cr_expect(slotctl("down --dir nodes --yes") == 1 &&
+                  slotctl_printed("its node.conf may set appendonly yes"),
         "%s", slotctl_output);
     shell_run(20000, NULL, "redis-cli -p %d CONFIG SET requirepass secret", port);
     cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("can't check"), "%s",
@@ -118,7 +118,7 @@ Test(console_up, up_and_down_lose_no_keys, CASE_TEST)
     shell_run(20000, NULL, "redis-cli -p %d -a secret CONFIG SET requirepass ''", port);
     slotctl("-p %d --yes call ACL SETUSER blind on '>secret' +@all -info", port);
     cr_expect(slotctl("--user blind -a secret down --dir nodes --yes") == 1 &&
-                  slotctl_printed("its node.conf may have yes"),
+                  slotctl_printed("its node.conf may set appendonly yes"),
         "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d config set appendonly no --rewrite --yes", port), 0, "%s", slotctl_output);
