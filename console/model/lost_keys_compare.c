@@ -163,48 +163,6 @@ static unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const 
     return i;
 }
 
-/* Whether the primary has restarted without any keys, and still has more than half as many slots as
- * before. A move that slotctl hasn't recorded is unlikely to explain that. */
-static bool lost_keys_is_emptied_after_move(const struct model_node *primary)
-{
-    const struct model_last_seen *seen = &primary->last_seen;
-    return seen->slots > 0 && !seen->is_replica && 2 * primary->slot_count > seen->slots &&
-           seen->keys > FEW && strcmp(seen->run_id, primary->run_id) != 0 &&
-           recovery_started_empty(primary);
-}
-
-/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen
- * on a replica. */
-static struct lost_keys_sets lost_keys_find_sets(
-    const struct model *model, const struct model_node *primary)
-{
-    const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
-                                 *replica = lost_keys_find_in_role(model, primary, true);
-    if (owner == NULL && replica == NULL && lost_keys_is_emptied_after_move(primary))
-        owner = &primary->last_seen;
-    if (replica != NULL && (owner == NULL || (!owner->is_split && replica->wall >= owner->wall &&
-                                                 lost_keys_has_later_writes(replica, owner))))
-        return (struct lost_keys_sets){ { replica }, 1 };
-    struct lost_keys_sets sets = { { owner }, owner != NULL };
-    for (size_t i = 0; owner != NULL && owner->is_split && i < model->node_count; i++) {
-        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
-        if (!seen->is_replica || seen->wall < owner->wall ||
-            !lost_keys_has_same_slots(seen, primary))
-            continue;
-        unsigned at = lost_keys_find_history(&sets, seen->replid);
-        if (at < sets.count && lost_keys_has_later_writes(seen, sets.seen[at]))
-            sets.seen[at] = seen;
-        else if (at == sets.count && at <= MODEL_REPLICAS_MAX)
-            sets.seen[sets.count++] = seen;
-    }
-    return sets;
-}
-
-static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
-{
-    return model->merged_wall > seen->wall ? model->merged_wall - seen->wall : 0;
-}
-
 /* Whether the primary is the process that was seen, or that the replica had followed. If it has been
  * promoted from another replication history, a full sync may have replaced the keys that were seen. */
 static bool lost_keys_is_same_process(
@@ -234,6 +192,75 @@ static int64_t lost_keys_count_left(
     bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
                        recovery_started_empty(node) && has_no_history;
     return is_refilled ? 0 : node->figures.keys;
+}
+
+/* The primary's own sighting with slots, or that of the node that it was seen to replicate; NULL:
+ * there is neither. */
+static const struct model_last_seen *lost_keys_find_by_lineage(
+    const struct model *model, const struct model_node *primary)
+{
+    const struct model_last_seen *own = &primary->last_seen;
+    if (own->slots > 0)
+        return own;
+    for (size_t i = 0; own->replid[0] != '\0' && i < model->node_count; i++) {
+        const struct model_node *former = model->nodes[i];
+        if (former->slot_count == 0 && former->shard == primary->shard &&
+            former->last_seen.slots > 0 && !former->last_seen.is_replica &&
+            strcmp(former->last_seen.replid, own->replid) == 0)
+            return &former->last_seen;
+    }
+    return NULL;
+}
+
+/* The sighting of a shard whose slots have changed since; or NULL. Its key count says little now,
+ * so it is used only if the primary has lost data by other evidence: it has started empty, has
+ * copied an empty node, or its history ends before the sighting. */
+static const struct model_last_seen *lost_keys_find_before_move(
+    const struct model *model, const struct model_node *primary)
+{
+    const struct model_last_seen *seen =
+        primary->slot_count > 0 ? lost_keys_find_by_lineage(model, primary) : NULL;
+    if (seen == NULL || lost_keys_is_same_process(seen, primary))
+        return NULL;
+    double expected = (double)seen->keys * MIN(primary->slot_count, seen->slots) / seen->slots;
+    bool has_loaded_nothing =
+        recovery_started_empty(primary) ||
+        (primary->figures.second_offset > 0 && primary->figures.loaded_keys == 0);
+    bool is_emptied = has_loaded_nothing && expected > FEW &&
+                      (double)lost_keys_count_left(seen, primary) < expected / FEW_OF;
+    return is_emptied || lost_keys_count_rolled_back(seen, primary) > 0 ? seen : NULL;
+}
+
+/* The sighting of a primary comes first. If slotctl ran only during an outage, the keys were seen
+ * on a replica. */
+static struct lost_keys_sets lost_keys_find_sets(
+    const struct model *model, const struct model_node *primary)
+{
+    const struct model_last_seen *owner = lost_keys_find_in_role(model, primary, false),
+                                 *replica = lost_keys_find_in_role(model, primary, true);
+    if (owner == NULL && replica == NULL)
+        owner = lost_keys_find_before_move(model, primary);
+    if (replica != NULL && (owner == NULL || (!owner->is_split && replica->wall >= owner->wall &&
+                                                 lost_keys_has_later_writes(replica, owner))))
+        return (struct lost_keys_sets){ { replica }, 1 };
+    struct lost_keys_sets sets = { { owner }, owner != NULL };
+    for (size_t i = 0; owner != NULL && owner->is_split && i < model->node_count; i++) {
+        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        if (!seen->is_replica || seen->wall < owner->wall ||
+            !lost_keys_has_same_slots(seen, primary))
+            continue;
+        unsigned at = lost_keys_find_history(&sets, seen->replid);
+        if (at < sets.count && lost_keys_has_later_writes(seen, sets.seen[at]))
+            sets.seen[at] = seen;
+        else if (at == sets.count && at <= MODEL_REPLICAS_MAX)
+            sets.seen[sets.count++] = seen;
+    }
+    return sets;
+}
+
+static int64_t lost_keys_age(const struct model *model, const struct model_last_seen *seen)
+{
+    return model->merged_wall > seen->wall ? model->merged_wall - seen->wall : 0;
 }
 
 static int64_t lost_keys_count_unexpired(
@@ -617,8 +644,10 @@ static struct model_event lost_keys_describe(
                            seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;
     bool may_be_restored = node->figures.keys >= fate->lost && left == 0;
-    bool is_emptied =
-        left == 0 && !may_have_loaded && !may_be_restored && seen->keys > seen->expires;
+    bool is_nearly_empty = left < fate->keys / FEW_OF && recovery_started_empty(node) &&
+                           lost_keys_count_rolled_back(seen, node) > 0;
+    bool is_emptied = (left == 0 || is_nearly_empty) && !may_have_loaded && !may_be_restored &&
+                      seen->keys > seen->expires;
     const char *doubt = may_have_loaded   ? ", unless they were loaded from an append-only file"
                         : may_have_moved  ? ", unless they had been migrated or deleted"
                         : may_be_restored ? ", unless they have been restored since"

@@ -692,3 +692,22 @@ Test(loss_reports, a_move_by_another_tool_does_not_hide_an_empty_restart, CASE_T
                   seed, "keys-lost", "problem", "100 of 100 keys, unless they had been migrated"),
         "%s", slotctl_output);
 }
+
+Test(loss_reports, a_move_and_a_failover_do_not_hide_an_empty_shard, CASE_TEST)
+{
+    struct cluster *shards = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = shards->nodes[0], *target = shards->nodes[1], *replica = shards->nodes[2];
+    const char *seed = scratch_printf("-p %d", node_port(target));
+    cluster_fill(shards, "{b}", 100);
+    wait_until(20000, node_in_sync(replica, source));
+    slotctl("%s check", seed);
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 3400 8000 NODE %s", node_id(target));
+    wait_until(20000, strstr(node_text(replica, "CLUSTER NODES"), " 3400-8000") != NULL);
+    node_kill(source);
+    node_kill(replica);
+    unlink(node_path(replica, "dump.rdb"));
+    node_restart(replica);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, strcmp(node_text(replica, "SET {b}new value"), "OK") == 0);
+    cr_expect(slotctl_finds(seed, "keys-lost", "problem", "of 100 keys"), "%s", slotctl_output);
+}

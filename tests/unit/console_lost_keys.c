@@ -380,7 +380,7 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
         cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
     }
     come_back(restarted)->last_seen.slots *= 2;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a large reshard");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a large reshard");
     come_back(restarted);
     fake_cluster_say(model, 7005,
         "role:slave\r\nmaster_link_status:down\r\n"
