@@ -33,8 +33,9 @@ struct guard_request {
      * guard_may_empty, the caller has just counted its keys (model_key_count_start_at). */
     const struct slot_set *leaving;
     int64_t strays; /* for GUARD_TAKE_OVER: how many the node may delete (recovery_count_strays) */
-    /* For GUARD_TAKE_OVER: with more keys on the peer, the loss far exceeds the plan's. 0: any. */
-    int64_t peer_keys_max;
+    /* For GUARD_TAKE_OVER: with more keys on the peer, the loss far exceeds the plan's. 0: any.
+     * The limit grows by the keys that the node has received since it had node_keys. */
+    int64_t peer_keys_max, node_keys;
     /* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: the slots in which one of two owners may
      * delete its keys, if one of them is lost. NULL: none. */
     const struct slot_set *accepted;

@@ -7,6 +7,7 @@
 #include "console/model/majority.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
+#include <sys/param.h>
 
 /* While the primary is running, its documents can still be saved. */
 static bool guard_check_json(
@@ -180,6 +181,16 @@ static bool guard_allows_either_replica(
                recovery_has_diverged(model, primary, best, chosen->replica));
 }
 
+/* The key counts of a busy shard always differ a little, because its nodes are polled one by one. */
+static bool guard_has_loss_grown(const struct model *model, const struct guard_request *request)
+{
+    const struct model_node *node = model->nodes[request->node],
+                            *peer = model->nodes[request->peer];
+    int64_t received = MAX(node->figures.keys - request->node_keys, 0);
+    return request->peer_keys_max > 0 && peer->figures.keys - received > request->peer_keys_max &&
+           (!node->figures.link_up || recovery_is_far_behind(peer, node));
+}
+
 /* Without its primary, a replica takes over with what it has. */
 bool guard_check_take_over(
     const struct model *model, const struct guard_request *request, struct error *error)
@@ -204,9 +215,12 @@ bool guard_check_take_over(
         !request->peer_empty && request->peer_keys_max > 0 &&
         recovery_is_last_copy(model, request->node) &&
         model->nodes[request->node]->figures.keys > model->nodes[primary]->figures.keys;
-    bool has_grown = !saves_more && request->peer_keys_max > 0 &&
-                     !model->nodes[request->node]->figures.link_up &&
-                     model->nodes[primary]->figures.keys > request->peer_keys_max;
+    bool has_grown = !saves_more && guard_has_loss_grown(model, request);
+    if (has_grown && !recovery_risks_sync(model, request->node))
+        return error_set(error,
+            "%s has received keys since the plan was made, and %s lacks them. Repeat the command "
+            "to see what would be lost now",
+            finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (has_grown || (request->peer_empty && recovery.undoes_writes))
         return error_set(error,
             "%s has received keys since the plan was made, and this would delete them. To keep the "

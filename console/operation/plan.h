@@ -105,7 +105,7 @@ struct plan_step {
      * other shards node would delete. */
     int copy;
     int64_t strays;
-    int64_t peer_keys_max; /* see struct guard_request */
+    int64_t peer_keys_max, node_keys; /* see struct guard_request */
     bool peer_lost, peer_empty, accepts_loss;
 };
 

@@ -102,13 +102,13 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         plan_add_loss(plan, "Keys of other shards will be deleted.");
 }
 
-/* While the user reads the plan, a running primary may accept writes that its disconnected replica
- * doesn't get. The loss may double, so that a busy shard can still fail over. */
+/* While the user reads the plan, a running primary may accept writes that its replica doesn't get.
+ * The loss may double, so that a busy shard can still fail over. */
 static int64_t plan_failover_limit_keys(const struct model_node *primary,
     const struct model_node *replica, const struct recovery *recovery)
 {
     enum { SLACK_KEYS = 100 };
-    if (!finding_has_figures(primary) || replica->figures.link_up)
+    if (!finding_has_figures(primary))
         return 0;
     int64_t lost = primary->figures.keys - (recovery->undoes_writes ? 0 : replica->figures.keys);
     return primary->figures.keys + (lost > SLACK_KEYS ? lost : SLACK_KEYS);
@@ -268,9 +268,16 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_keys_max =
             plan_failover_limit_keys(model->nodes[primary], model->nodes[replica], &recovery);
+        plan->steps[0].node_keys = model->nodes[replica]->figures.keys;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         plan->steps[0].peer_empty =
             !plan->steps[0].peer_lost && model->nodes[primary]->figures.keys == 0;
+        if (plan->steps[0].peer_empty && accepts_loss && recovery_is_last_copy(model, replica)) {
+            plan->steps[0].peer_empty = false;
+            plan_note(plan,
+                "with --accept-loss, any keys that %s receives before the takeover are deleted",
+                plan->nodes[from].name);
+        }
         if (recovery_is_last_copy(model, replica) &&
             recovery_may_have_unloaded_rdb(model->nodes[primary]))
             plan_note(plan,

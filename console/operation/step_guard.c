@@ -88,6 +88,7 @@ static bool step_guard_permits(
         .accepts_loss = step->accepts_loss,
         .strays = step->strays,
         .peer_keys_max = step->peer_keys_max,
+        .node_keys = step->node_keys,
         .leaving = step->left_behind ? NULL : &leaving,
         .accepted = &operation->plan.accepted };
     if (request.action == GUARD_MEET && operation->plan.kind == PLAN_ADD)

@@ -24,7 +24,7 @@ struct confirmation {
     struct node_id id;
     struct shown_loss {
         char text[sizeof((struct plan *)NULL)->losses];
-        int64_t strays, peer_keys_max;
+        int64_t strays, peer_keys_max, node_keys;
     } losses[PLAN_FAILOVER_TAKEOVER + 1]; /* by mode */
 };
 
@@ -44,6 +44,7 @@ static bool action_failover_limit_to_shown(
     struct plan *plan, const struct shown_loss *shown, struct error *error)
 {
     plan->steps[0].peer_keys_max = shown->peer_keys_max;
+    plan->steps[0].node_keys = shown->node_keys;
     return (strstr(shown->text, plan_losses(plan)) != NULL &&
                plan->steps[0].strays <= shown->strays) ||
            error_set(error, "the plan is outdated and was not run: it would now lose other data");
@@ -85,6 +86,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     snprintf(shown->text, sizeof shown->text, "%s", plan_losses(&plan));
     shown->strays = plan.steps[0].strays;
     shown->peer_keys_max = plan.steps[0].peer_keys_max;
+    shown->node_keys = plan.steps[0].node_keys;
     struct buffer summary = { 0 };
     plan_write_summary(&plan, &summary);
     buffer_terminate(&summary);

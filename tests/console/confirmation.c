@@ -197,10 +197,25 @@ Test(console_confirmation, new_writes_do_not_keep_the_last_copy_from_taking_over
     node_expect(replica, "OK", "CONFIG SET masterauth wrong");
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, strcmp(node_text(primary, "SET new value"), "OK") == 0);
+    wait_until(20000, strcmp(node_text(primary, "EXISTS new"), "0") == 0);
     struct terminal *terminal =
         ask(cluster, scratch_printf("failover %d --takeover --accept-loss", node_port(replica)));
     cluster_fill(cluster, "new", 200);
     confirm(terminal, "is primary after");
     node_expect(replica, "1000", "DBSIZE");
+}
+
+Test(console_confirmation, new_writes_that_a_stalled_replica_lacks_invalidate_it, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 1, quick_sync);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    cluster_fill(cluster, "old", 10);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 100000 WRITE");
+    cluster_fill(cluster, "shown", 1500);
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("failover %d --takeover --accept-loss", node_port(replica)));
+    cluster_fill(cluster, "new", 3000);
+    confirm(terminal, "has received keys since the plan was made");
 }
