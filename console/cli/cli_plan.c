@@ -254,9 +254,10 @@ static int cli_plan_operate(struct cli *cli, const struct plan *plan)
     struct plan_run run = { .cli = cli, .events = json_array() };
     struct event *signals[PLAN_SIGNALS];
     struct model *model = cli_model_unasked(cli);
-    struct operation_options options = {
-        .request_ms = cli_request_ms(cli), .file = cli->file, .model = model
-    };
+    struct operation_options options = { .request_ms = cli_request_ms(cli),
+        .was_confirmed = !cli->options.yes,
+        .file = cli->file,
+        .model = model };
     bool announces = model->changing[0] == '\0'; /* or an outer command has announced its nodes */
     if (announces)
         operation_about_announce(plan, model);
@@ -351,20 +352,14 @@ static bool cli_plan_count(struct cli *cli, struct plan *plan)
     return false;
 }
 
-/* During the prompt, the data may have grown, or a target may have received stray keys. */
+/* During the prompt, the data may have grown. */
 static bool cli_plan_confirm_plan(
     struct cli *cli, const struct baseline *baseline, struct plan *plan)
 {
     struct error why;
     if (!cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?"))
         return false;
-    if (cli->options.yes)
-        return true;
-    if (plan->kind == PLAN_RESHARD || plan->kind == PLAN_REBALANCE)
-        cli_count_keys_of_targets(cli, MODEL_NOBODY);
-    if (!plan_risks_recheck_targets(plan, cli->model, &why))
-        return cli_plan_fail_outdated(cli, why.text);
-    if (plan_accepts_eviction(plan))
+    if (cli->options.yes || plan_accepts_eviction(plan))
         return true;
     if (!cli_plan_count(cli, plan))
         return false;

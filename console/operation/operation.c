@@ -4,8 +4,10 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
+#include "console/model/key_count.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
 
@@ -35,6 +37,38 @@ static void operation_begin(struct operation *operation)
     step_disk_check(operation);
 }
 
+static void operation_count_targets(struct operation *operation);
+
+static void operation_check_targets(void *context, unsigned failed)
+{
+    struct operation *operation = context;
+    struct error why;
+    operation->guard.count = NULL;
+    if (failed > 0 && ++operation->guard.polls < STEP_TRIES && !operation->cancelling)
+        step_later(operation, STEP_RETRY_MS, operation_count_targets);
+    else if (plan_risks_recheck_targets(&operation->plan, operation->options.model, &why))
+        operation_begin(operation);
+    else
+        step_end(operation, OPERATION_FAILED, "the plan is outdated and was not run: %s", why.text);
+}
+
+/* While the plan was shown, a target may have received an outdated copy of its new slots. */
+static void operation_count_targets(struct operation *operation)
+{
+    struct model *model = operation->options.model;
+    int *targets = memory_alloc(model->node_count * sizeof *targets);
+    size_t count = 0;
+    for (int n = 0; n < (int)model->node_count; n++)
+        if (plan_risks_needs_count(&operation->plan, model->nodes[n]))
+            targets[count++] = n;
+    if (count > 0)
+        operation->guard.count =
+            model_key_count_start_at(model, targets, count, operation_check_targets, operation);
+    free(targets);
+    if (count == 0)
+        operation_begin(operation);
+}
+
 struct operation *operation_start(struct client *client, const struct plan *plan,
     const struct operation_options *options,
     void (*on_event)(void *context, const struct operation_event *event), void *context)
@@ -55,7 +89,7 @@ struct operation *operation_start(struct client *client, const struct plan *plan
     operation->rate_at = (double)operation->started;
     operation->slots_total = plan_slot_count(plan);
     operation->keys_total = plan_key_count(plan);
-    step_later(operation, 0, operation_begin);
+    step_later(operation, 0, options->was_confirmed ? operation_count_targets : operation_begin);
     return operation;
 }
 

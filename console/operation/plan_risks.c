@@ -431,10 +431,20 @@ static bool plan_risks_check_target(struct plan *plan, const struct model *model
                finding_node_name(model, move->to).text);
 }
 
+/* A repair may be meant to merge such keys. */
+bool plan_risks_needs_count(const struct plan *plan, const struct model_node *node)
+{
+    if (plan->kind == PLAN_REPAIR || (node->figures.keys <= 0 && !model_node_may_hide_keys(node)))
+        return false;
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_MOVE &&
+            node_id_equal(&plan->nodes[plan->steps[i].node].id, &node->id))
+            return true;
+    return false;
+}
+
 bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, struct error *error)
 {
-    if (plan->kind == PLAN_REPAIR) /* it may be meant to merge such keys */
-        return true;
     size_t shown = strlen(plan->notes); /* a warning that is added now would go unread */
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
         if (!move.step->resumed && move.to != MODEL_NOBODY &&

@@ -51,21 +51,13 @@ struct plan_dialog {
 /* A target may have an outdated copy of the slots that it would get. */
 static void plan_dialog_count_targets(struct tui *tui, struct plan_dialog *dialog)
 {
-    const struct plan *plan = &dialog->plan;
-    if (dialog->has_asked_targets || (plan->kind != PLAN_RESHARD && plan->kind != PLAN_REBALANCE))
-        return;
-    dialog->has_asked_targets = true;
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        int target = step->kind == PLAN_MOVE
-                         ? model_find_id(tui->model, &plan->nodes[step->node].id)
-                         : MODEL_NOBODY;
-        const struct model_node *node = target != MODEL_NOBODY ? tui->model->nodes[target] : NULL;
-        if (node != NULL && (node->figures.keys > 0 || model_node_may_hide_keys(node))) {
-            key_counter_request_strays(tui->key_counter, &node->id);
+    for (size_t i = 0; !dialog->has_asked_targets && i < tui->model->node_count; i++) {
+        if (plan_risks_needs_count(&dialog->plan, tui->model->nodes[i])) {
+            key_counter_request_strays(tui->key_counter, &tui->model->nodes[i]->id);
             dialog->counting = true;
         }
     }
+    dialog->has_asked_targets = true;
 }
 
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
@@ -315,8 +307,7 @@ static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
     struct error why;
-    if ((!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why)) ||
-        !plan_risks_recheck_targets(&dialog->plan, tui->model, &why))
+    if (!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why))
         tasks_show_outdated(tui->tasks, why.text);
     else if (tasks_check_baseline(tui->tasks, dialog->baseline))
         tasks_start(tui->tasks, &dialog->plan);

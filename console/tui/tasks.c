@@ -175,7 +175,7 @@ bool tasks_start(struct tasks *tasks, const struct plan *plan)
     snprintf(task->title, sizeof task->title, "%s", title.data);
     buffer_free(&title);
     operation_about_announce(plan, tasks->tui->live);
-    struct operation_options options = { .model = tasks->tui->live };
+    struct operation_options options = { .was_confirmed = true, .model = tasks->tui->live };
     tasks->operation = operation_start(tasks->tui->client, plan, &options, tasks_take_event, tasks);
     operation_progress(tasks->operation, &task->progress);
     model_log_add(&tasks->tui->live->log, task->started, MODEL_EVENT_OPERATION, MODEL_NEUTRAL,

@@ -154,14 +154,23 @@ Test(console_confirmation, a_new_risk_invalidates_the_change_of_a_directive, CAS
     quit(dashboard);
 }
 
-Test(console_confirmation, the_dashboard_counts_the_stray_keys_of_a_target_first, CASE_TEST)
+Test(console_confirmation, stray_keys_of_a_target_are_counted_before_and_after_it, CASE_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
     struct node *target = cluster->nodes[1];
+    node_expect(target, "OK", "SET a own");
+    struct terminal *early = open_dashboard(target),
+                    *command = ask(
+                        cluster, scratch_printf("reshard --to %d --range 3300", node_port(target)));
+    enter(early, ":mark 3300", "r reshard");
+    enter(early, scratch_printf(":reshard %d", node_port(target)), "takes about");
     node_expect(target, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(cluster->nodes[0]));
     node_expect(target, "OK", "ASKING");
     node_expect(target, "OK", "SET b old");
     node_expect(target, "OK", "CLUSTER SETSLOT 3300 STABLE");
+    confirm(command, "already has keys");
+    press(early, "Enter", "was not run");
+    terminal_end(early);
     struct terminal *terminal = open_dashboard(target);
     enter(terminal, ":mark 3300", "r reshard");
     enter(terminal, scratch_printf(":reshard %d", node_port(target)), "already has keys");
