@@ -222,6 +222,23 @@ static bool guard_check_last_copy(const struct model *model, int primary, struct
                recovery_describe_last_copy(model, holder).text);
 }
 
+/* After a move, a replica that is down could no longer take over the slots of its keys. */
+static bool guard_check_lost_copies(const struct model *model, int primary, struct error *error)
+{
+    const struct model_node *node = model->nodes[primary];
+    int lost[MODEL_REPLICAS_MAX];
+    if ((!node->has_lost_keys && !node->has_pending_loss) || !finding_has_figures(node))
+        return true;
+    for (unsigned i = recovery_list_lost(model, primary, lost); i-- > 0;)
+        if (recovery_lacks_most(model, model->nodes[lost[i]], node->figures.keys))
+            return error_set(error,
+                "%s has lost keys, and %s, which doesn't answer, may still have them. A move would "
+                "leave them behind. Recover them as slotctl check advises; if nobody needs them, "
+                "run slotctl check --dismiss",
+                finding_node_name(model, primary).text, finding_node_name(model, lost[i]).text);
+    return true;
+}
+
 static bool guard_check_source(
     const struct model *model, int source, const struct slot_set *leaving, struct error *error)
 {
@@ -235,7 +252,8 @@ static bool guard_check_source(
             "needs them, stop the replica",
             replica_json_describe_only_copy(model, holder).text,
             finding_node_name(model, holder).text);
-    if (!guard_check_last_copy(model, primary, error))
+    if (!guard_check_last_copy(model, primary, error) ||
+        !guard_check_lost_copies(model, primary, error))
         return false;
     if (model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving))
         return true;

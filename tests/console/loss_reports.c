@@ -711,3 +711,23 @@ Test(loss_reports, a_move_and_a_failover_do_not_hide_an_empty_shard, CASE_TEST)
     wait_until(30000, strcmp(node_text(replica, "SET {b}new value"), "OK") == 0);
     cr_expect(slotctl_finds(seed, "keys-lost", "problem", "of 100 keys"), "%s", slotctl_output);
 }
+
+Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_TEST)
+{
+    struct cluster *shards = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = shards->nodes[0], *replica = shards->nodes[2];
+    int target = node_port(shards->nodes[1]);
+    cluster_fill(shards, "{b}", 100);
+    wait_until(20000, node_in_sync(replica, source));
+    node_expect(replica, "OK", "SAVE");
+    node_expect(replica, "OK", "CONFIG SET appendonly yes");
+    slotctl("-p %d check", target);
+    node_kill(replica);
+    node_kill(source);
+    node_restart(source);
+    wait_until(30000, strcmp(node_text(source, "EXISTS b"), "0") == 0);
+    cr_expect_eq(slotctl("-p %d -n reshard --to %d --range 3300", target, target), 1);
+    cr_expect(slotctl_printed("may still have them"), "%s", slotctl_output);
+    slotctl("-p %d check --dismiss", target);
+    wait_until(30000, slotctl("-p %d -n reshard --to %d --range 3300", target, target) == 0);
+}
