@@ -453,3 +453,17 @@ Test(psync, failover_without_a_target_is_called_off)
     cr_expect_str_eq(node_info(primary, "role"), "master");
     raw_close(raw);
 }
+
+Test(psync, a_load_disconnects_the_replicas_that_wait_for_a_snapshot)
+{
+    struct node *primary = start_primary("");
+    struct node *middle = node_start_replica(primary, "repl-diskless-sync-delay 1000\n");
+    node_expect(primary, "OK", "SET k v");
+    wait_until(10000, node_in_sync(middle, primary));
+    struct node *last = node_start("");
+    node_expect(last, "OK", "REPLICAOF 127.0.0.1 %d", node_port(middle));
+    wait_until(10000, node_info_number(middle, "sync_full") == 1);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_info_number(middle, "sync_full") == 2);
+}
