@@ -89,6 +89,14 @@ static struct stream_position primary_link_get_position(struct primary_link *lin
     return position;
 }
 
+/* The target of FAILOVER has accepted PSYNC, so it is a primary, even if the transfer fails. */
+static void primary_link_end_failover(struct primary_link *link)
+{
+    role_failover_done(link->target.generation);
+    link->target.failover = false;
+    failover_succeeded();
+}
+
 static void primary_link_set_connected(struct primary_link *link)
 {
     data_set_set_foreign(false);
@@ -96,11 +104,9 @@ static void primary_link_set_connected(struct primary_link *link)
     link->connected_ms = clock_monotonic_ms();
     link->failed_loads = 0;
     link->logged[0] = '\0';
-    role_failover_done(link->target.generation);
-    link->target.failover = false;
     role_set_synced(link->target.generation, journal_offset(journal));
     primary_link_set_state(link->target.generation, REPLICATION_CONNECTED);
-    failover_succeeded();
+    primary_link_end_failover(link);
 }
 
 /* +CONTINUE: the stream continues. It has a new replication ID if the primary has changed. */
@@ -260,9 +266,11 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
             return END_RETRY;
         break;
     case HANDSHAKE_FULL:
+        primary_link_end_failover(link);
         end = primary_link_full_sync(link, &question, NULL, &answer, error);
         break;
     case HANDSHAKE_DUAL_CHANNEL:
+        primary_link_end_failover(link);
         if (dual_channel_begin(&channel, &link->socket, &link->target, &answer, error))
             end = primary_link_full_sync(link, &question, &channel, &answer, error);
         else
