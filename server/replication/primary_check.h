@@ -27,6 +27,8 @@ struct primary_link {
     bool is_sync_denied;                  /* SYNC was refused: use one connection for now */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
+    /* The process that got PSYNC FAILOVER as a replica, if any; its reply may have been lost. */
+    char promoted[LOST_DATA_RUN_ID + 1];
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
 };
 

@@ -97,6 +97,15 @@ static void primary_link_end_failover(struct primary_link *link)
     failover_succeeded();
 }
 
+/* The target refuses a second PSYNC FAILOVER if the first one has promoted it. */
+static void primary_link_resume_failover(struct primary_link *link)
+{
+    if (link->processes.is_replica)
+        memcpy(link->promoted, link->processes.asked, sizeof link->promoted);
+    else if (link->promoted[0] && strcmp(link->promoted, link->processes.asked) == 0)
+        primary_link_end_failover(link);
+}
+
 static void primary_link_set_connected(struct primary_link *link)
 {
     data_set_set_foreign(false);
@@ -253,6 +262,8 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
     if (!primary_check_may_sync(link, &question, error) || !primary_check_identity(link, error))
         return END_RETRY;
+    if (link->target.failover)
+        primary_link_resume_failover(link);
     struct dual_channel channel;
     struct stream_position from = primary_link_trusted_position(link, &have);
     switch (handshake_synchronize(&link->socket, &link->target, &from, &answer, error)) {
@@ -377,6 +388,7 @@ static void primary_link_take_target(struct primary_link *link)
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
     link->has_followed = link->is_sync_denied = false;
+    link->promoted[0] = '\0';
     link->processes = (struct lost_data_processes){ "", "", "" };
 }
 

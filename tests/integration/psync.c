@@ -468,7 +468,7 @@ Test(psync, a_load_disconnects_the_replicas_that_wait_for_a_snapshot)
     wait_until(20000, node_info_number(middle, "sync_full") == 2);
 }
 
-Test(psync, a_forced_failover_outlasts_a_broken_full_sync)
+static void break_forced_failover(bool before_reply)
 {
     struct node *primary = start_primary("");
     struct node *target = node_start_replica(primary, "repl-diskless-sync-delay 0\n");
@@ -476,11 +476,19 @@ Test(psync, a_forced_failover_outlasts_a_broken_full_sync)
         node_expect(primary, "100001", "SETRANGE k%d 100000 v", i);
     wait_until(10000, node_in_sync(target, primary));
     node_expect(target, "OK", "CONFIG SET rdbcompression no rdb-key-save-delay 200000");
+    node_expect(target, "OK", "CONFIG SET repl-diskless-sync-delay %d", before_reply ? 1000 : 0);
     node_expect(target, "OK", "CLIENT PAUSE 100000 WRITE");
     node_expect(primary, "OK", "SET missed v");
     node_expect(primary, "OK", "FAILOVER TO 127.0.0.1 %d TIMEOUT 1 FORCE", node_port(target));
-    wait_until(20000, node_info_number(primary, "master_sync_in_progress") == 1);
+    wait_until(20000, before_reply ? node_info_number(target, "sync_full") == 1
+                                   : node_info_number(primary, "master_sync_in_progress") == 1);
     node_expect(target, "1", "CLIENT KILL TYPE replica");
-    node_expect(target, "OK", "CONFIG SET rdb-key-save-delay 0");
+    node_expect(target, "OK", "CONFIG SET repl-diskless-sync-delay 0 rdb-key-save-delay 0");
     wait_until(20000, node_in_sync(primary, target));
+}
+
+Test(psync, a_forced_failover_outlasts_a_broken_full_sync)
+{
+    break_forced_failover(false);
+    break_forced_failover(true);
 }
