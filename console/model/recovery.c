@@ -567,17 +567,21 @@ static bool recovery_refuses_force(const struct model_node *replica)
            !replica->figures.link_up && replica->figures.link_down_for < 0;
 }
 
-/* A replica that has loaded an append-only file no longer has its primary's replication ID. */
+/* A node that has restarted from an append-only file, or as a primary, no longer has its shard's
+ * replication ID. */
 static bool recovery_may_have_newer_file(const struct recovery *recovery,
     const struct model_node *primary, const struct model_node *replica)
 {
     const struct model_figures *own = &replica->figures;
     bool has_restarted = recovery->copy == RECOVERY_OLD_COPY && replica->figures_at != 0 &&
                          !own->link_up && own->link_down_for < 0;
+    struct model_last_seen known = recovery_last_known(primary);
+    bool shares_history = own->second_offset > 0 && (strcmp(own->replid2, known.replid) == 0 ||
+                                                        strcmp(own->replid2, known.replid2) == 0);
     return (recovery->is_disconnected_early || has_restarted) &&
-           (recovery_last_known(primary).replid[0] == '\0' ||
-               recovery_has_followed(primary, replica) ||
-               (has_restarted && own->aof > MODEL_AOF_OFF));
+           (known.replid[0] == '\0' || recovery_has_followed(primary, replica) ||
+               (has_restarted &&
+                   (own->aof > MODEL_AOF_OFF || shares_history || 2 * known.keys >= own->keys)));
 }
 
 struct recovery recovery_find(const struct model *model, int primary, int replica)

@@ -317,6 +317,13 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     return text;
 }
 
+static bool recovery_must_not_kill(
+    const struct model_node *primary, const struct recovery *recovery)
+{
+    return recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL &&
+           recovery_may_be_running(primary);
+}
+
 struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery)
 {
@@ -324,6 +331,14 @@ struct finding_text recovery_describe_alternative(
     static const char usual[] =
         "make sure that %s isn't running, and don't start it before the takeover";
     const char *format = usual;
+    if (recovery_must_not_kill(model->nodes[primary], recovery)) {
+        text_print(text.text, sizeof text.text,
+            "don't kill %s if it only hangs or is cut off, because keys may exist only in its "
+            "memory: get it to answer again. If that is impossible, follow the advice of slotctl "
+            "check before you start it or give up its data",
+            name.text);
+        return text;
+    }
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         text_print(name.text, sizeof name.text, "%s%s",
@@ -429,8 +444,11 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     if (why != NULL)
         text_print(text.text, sizeof text.text,
             "start it again only after you have copied its files: they will be overwritten with "
-            "the data of %s, which %s",
-            finding_node_name(model, primary).text, why);
+            "the data of %s, which %s%s",
+            finding_node_name(model, primary).text, why,
+            model_node_is_slotd(node) ? ". If it takes over instead, that node's new keys are "
+                                        "replaced, so run slotctl backup first"
+                                      : "");
     return text;
 }
 
@@ -647,8 +665,7 @@ static struct recovery_backup recovery_advise_on_unreachable(
     struct recovery_backup text = { "" };
     int nodes[RECOVERY_OTHERS_MAX + 1];
     unsigned count = 0;
-    if (recovery->copy != RECOVERY_FULL_COPY && recovery->disk != RECOVERY_DISK_FULL &&
-        recovery_may_be_running(model->nodes[primary]))
+    if (recovery_must_not_kill(model->nodes[primary], recovery))
         nodes[count++] = primary;
     for (unsigned h = 0; h < recovery->other_count; h++)
         if (recovery->others[h].place == RECOVERY_ON_DISK &&

@@ -168,6 +168,28 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
         outage_way_of(advice), "%s", advice);
 }
 
+Test(console_recovery, a_restarted_former_primary_may_be_older_than_the_file_of_its_successor)
+{
+    outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
+        &(struct outage_copy){ .keys = ALL, .down_for = -1 }, 1, true);
+    int primary = fake_cluster_find(model, 7001);
+    strcpy(model->nodes[primary]->figures.replid, "promoted");
+    cr_expect(recovery_find(model, primary, MODEL_NOBODY).file_may_be_newer);
+    model->nodes[primary]->figures.keys = 0;
+    cr_expect_not(recovery_find(model, primary, MODEL_NOBODY).file_may_be_newer);
+}
+
+Test(console_recovery, plans_warn_against_killing_a_primary_that_hangs)
+{
+    outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
+        &(struct outage_copy){ .keys = ALL, .down_for = -1 }, 1, true);
+    int primary = fake_cluster_find(model, 7001);
+    model->nodes[primary]->contact = MODEL_NO_ANSWER;
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text advice = recovery_describe_alternative(model, primary, &recovery);
+    cr_expect_eq(strstr(advice.text, "don't kill 7001"), advice.text, "%s", advice.text);
+}
+
 /* `check` is run ten minutes after the primary has failed. */
 Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
 {
