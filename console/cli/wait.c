@@ -82,6 +82,10 @@ static bool wait_has_answer(struct waiting *waiting, int index)
 {
     const struct model_node *node = waiting->model->nodes[index];
     struct finding_text name = finding_node_name(waiting->model, index);
+    if (node->address.port == 0)
+        return wait_misses(waiting,
+            "%s %s. If it was restarted without its nodes.conf, it has a new ID: see slotctl check",
+            name.text, finding_node_state(node).text);
     if (model_node_is_lost(node) || (!node->has_view && node->trouble[0] == '\0'))
         return wait_misses(waiting, "%s %s", name.text, finding_node_state(node).text);
     return (node->has_view && node->contact == MODEL_ANSWERED) ||
@@ -108,10 +112,11 @@ static bool wait_is_agreed(struct waiting *waiting)
     const struct model *model = waiting->model;
     char one[64], other[64];
     int64_t age;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        model_node_name(model, i, one, sizeof one);
+    for (int i = 0; i < (int)model->node_count; i++)
         if (!wait_has_answer(waiting, i))
             return false;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        model_node_name(model, i, one, sizeof one);
         for (int j = 0; j < (int)model->node_count; j++) {
             enum model_opinion opinion = model_opinion(model, i, j, &age);
             if (opinion != MODEL_THINKS_SELF && opinion != MODEL_THINKS_OK) {
@@ -180,8 +185,8 @@ static bool wait_counts(const struct waiting *waiting, const struct model_node *
     return !node_id_is_set(&waiting->only) || node_id_equal(&waiting->only, &node->id);
 }
 
-/* Whether a node refuses slotctl, has been forgotten or promoted, or is a replica that answers but
- * gets no data that it can read, although its primary could send some. */
+/* Whether a node refuses slotctl, has lost its address, has been forgotten or promoted, or is a
+ * replica that answers but gets no data that it can read, although its primary could send some. */
 static bool wait_is_idle(const struct waiting *waiting)
 {
     const struct model *model = waiting->model;
@@ -192,7 +197,7 @@ static bool wait_is_idle(const struct waiting *waiting)
                            ? permission_is_refused(node, PERMISSION_INFO)
                            : model_node_responds(node) && node->contact != MODEL_SCRIPT_RUNS;
         bool was_promoted = node_id_is_set(&waiting->only) && !node->replica;
-        if ((refuses || was_promoted) && wait_counts(waiting, node))
+        if ((refuses || was_promoted || node->address.port == 0) && wait_counts(waiting, node))
             return true;
         if (primary != MODEL_NOBODY && wait_counts(waiting, node) && !model_node_is_lost(node) &&
             !node->figures.link_up && (!node->syncs || model_cannot_load(model, node)) &&

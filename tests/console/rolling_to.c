@@ -390,3 +390,16 @@ Test(console_rolling_to, a_dashboard_forgets_the_directives_of_the_previous_prog
     terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has keys in database 3");
     terminal_end(terminal);
 }
+
+static void lose_nodes_conf(struct node *node)
+{
+    node_add_config(node, "cluster-config-file other.conf\n");
+}
+
+Test(console_rolling_to, it_ends_if_a_node_returns_with_a_new_id, CASE_TEST)
+{
+    start_old_cluster(server_path(), 2, "");
+    before_stop = lose_nodes_conf;
+    cr_expect_eq(roll("", slotd, NULL), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("it has a new ID"), "%s", slotctl_output);
+}
