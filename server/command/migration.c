@@ -337,7 +337,8 @@ static void migration_go_on_later(void *arg);
  *
  * While writes are paused, the keys stay marked and this is tried again later. The same goes for a
  * primary without a lease, which may have been replaced by a node that still has the keys. A
- * failover waits for the end of the piece instead, and the next piece waits for the failover. */
+ * failover waits for the end of the piece instead, and the next piece waits for the failover, as it
+ * does for DEBUG RELOAD. */
 static void migration_go_on(void *arg)
 {
     struct migration *migration = arg;
@@ -351,9 +352,10 @@ static void migration_go_on(void *arg)
     executor_read_clock(executor);
     write_lease_check(executor->now);
     bool deletes = migration_has_accepted(migration);
-    bool is_paused = (deletes && pause_stops_begun_writes()) ||
-                     (name_count > 0 && pause_is_for(PAUSE_FAILOVER)) ||
-                     ((deletes || name_count > 0) && condition_all() & CONDITION_NO_LEASE);
+    bool is_paused =
+        (deletes && pause_stops_begun_writes()) ||
+        (name_count > 0 && (pause_is_for(PAUSE_FAILOVER) || pause_is_for(PAUSE_RELOAD))) ||
+        ((deletes || name_count > 0) && condition_all() & CONDITION_NO_LEASE);
     bool has_changed =
         !is_paused && migration_try_change_piece(migration, name_count, &was_awaited);
     bool is_done = has_changed && !(ends_piece && migration->piece.count > 0);

@@ -284,23 +284,26 @@ bool persistence_load(bool is_replica, struct error *error)
     return ok;
 }
 
-/* The whole data set is being replaced, by a full sync or DEBUG RELOAD. */
-static atomic_bool replacing;
+static _Atomic uint64_t
+    reload_sequence; /* changed by the thread that begins a reload, or ends it */
+
+uint64_t persistence_reload_sequence(void)
+{
+    return atomic_load(&reload_sequence);
+}
 
 bool persistence_begin_reload(void)
 {
-    return !atomic_exchange(&replacing, true);
+    return atomic_fetch_or(&reload_sequence, 1) % 2 == 0;
 }
 
 void persistence_end_reload(void)
 {
-    atomic_store(&replacing, false);
+    atomic_fetch_add(&reload_sequence, 1);
 }
 
 bool persistence_load_rdb(const char *path, struct error *error)
 {
-    while (!persistence_begin_reload())
-        usleep(1000);
     rdb_save_cancel("the data is being replaced with the primary's");
     turn_stop_all();
     condition_set(CONDITION_LOADING, true);
@@ -316,12 +319,13 @@ bool persistence_load_rdb(const char *path, struct error *error)
         data_set_empty();
     }
     condition_set(CONDITION_LOADING, false);
-    persistence_end_reload();
     return ok;
 }
 
 bool persistence_reload_rdb(bool flush, bool merge, struct error *error)
 {
+    while (atomic_load(&rewriting)) /* a scheduled rewrite would see only part of the keys */
+        usleep(1000);
     if (flush)
         data_set_empty();
     char *path = config_text(CONFIG_DBFILENAME);
@@ -331,7 +335,7 @@ bool persistence_reload_rdb(bool flush, bool merge, struct error *error)
     free(path);
     bool scheduled;
     struct error ignored;
-    if (aof_is_on(aof) && !persistence_rewrite_aof(&scheduled, &ignored))
+    if (ok && aof_is_on(aof) && !persistence_rewrite_aof(&scheduled, &ignored))
         log_write(LOG_WARNING,
             "Cannot rewrite the append-only file, which does not match the loaded data: %s",
             ignored.text);

@@ -25,11 +25,12 @@ bool persistence_load(bool is_replica, struct error *error);
  * CONDITION_LOADING meanwhile. False: the store is empty. Blocks; must not be called within a
  * turn. */
 bool persistence_load_rdb(const char *path, struct error *error);
-/* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is already being
- * replaced. A full sync waits until the reload has ended before it replaces the data. Any
- * thread. */
+/* Called before and after persistence_load_rdb, DEBUG RELOAD and LOADAOF. False: the data set is
+ * already being replaced. Any thread. */
 bool persistence_begin_reload(void);
 void persistence_end_reload(void);
+/* Counts the successful calls of these two, so it is odd during a reload. Any thread. */
+uint64_t persistence_reload_sequence(void);
 /* DEBUG RELOAD and LOADAOF: read the RDB file; or write the append-only file to its end and read
  * it. With `appendonly no` this is the one that BGREWRITEAOF has written. flush: deletes all keys
  * and functions first. merge: keys that exist are replaced; otherwise they are an error. Both

@@ -188,7 +188,7 @@ static enum applier_result applier_run_turns(
             session_leave_queues(&applier->session, true);
             return APPLY_STOPPED;
         }
-        if (pause_is_on() && !applier->ignores_pause) {
+        if (pause_is_on() && (!applier->ignores_pause || pause_is_for(PAUSE_RELOAD))) {
             turn_end(applier->executor->turn);
             session_leave_queues(&applier->session, false);
             return APPLY_PAUSED;

@@ -384,7 +384,12 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     if (result == FULL_SYNC_DONE) {
         if (path_is_missing(unloaded_path) && rename(path, unloaded_path) == 0)
             path = unloaded_path;
+        while (!persistence_begin_reload())
+            usleep(1000);
+        if (persistence_reload_sequence() != guard.reload_sequence + 1)
+            guard.must_save |= data_set_count_keys() > 0; /* other data was compared */
         result = full_sync_replace_data(journal, position, generation, guard, database, error);
+        persistence_end_reload();
         bool is_last_attempt = role_generation() != generation || pause_is_for(PAUSE_SHUTDOWN);
         /* A shutdown that began during the load may not save the new data. */
         bool may_stay_unsaved = pause_is_for(PAUSE_SHUTDOWN);

@@ -21,8 +21,9 @@ enum full_sync_result {
 
 /* What protects the old data. */
 struct full_sync_guard {
-    bool must_save;     /* a copy of it is saved first */
-    bool refuses_empty; /* a snapshot from slotd that has no keys is not loaded */
+    uint64_t reload_sequence; /* before the data was compared, see persistence_reload_sequence */
+    bool must_save;           /* a copy of it is saved first */
+    bool refuses_empty;       /* a snapshot from slotd that has no keys is not loaded */
 };
 
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to

@@ -6,6 +6,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
+#include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
 #include "server/replication/primary_link_status.h"
 #include "server/request/condition.h"
@@ -165,6 +166,9 @@ bool primary_check_hold_back_without_info(struct primary_link *link, struct erro
 bool primary_check_may_sync(
     struct primary_link *link, const struct lost_data_question *question, struct error *error)
 {
+    link->reload_sequence = persistence_reload_sequence();
+    if (link->reload_sequence % 2 != 0)
+        return error_set(error, "this replica is reloading its data");
     enum lost_data lost;
     char before[sizeof(link->processes.lacking)];
     memcpy(before, link->processes.lacking, sizeof(before));
@@ -230,7 +234,8 @@ bool primary_check_identity(struct primary_link *link, struct error *error)
 struct full_sync_guard primary_check_make_guard(const struct primary_link *link,
     const struct lost_data_question *question, const struct stream_position *answer)
 {
-    struct full_sync_guard guard = { .must_save = link->must_save };
+    struct full_sync_guard guard = { .must_save = link->must_save,
+        .reload_sequence = link->reload_sequence };
     if (!link->processes.asked[0] && strcmp(question->have->id, answer->id) == 0 &&
         question->have->offset <= answer->offset)
         guard.must_save = false; /* INFO was refused, but the primary has the same stream */

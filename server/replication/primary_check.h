@@ -22,6 +22,7 @@ struct primary_link {
     int64_t unseen_offset; /* see struct lost_data_question */
     struct lost_data_processes processes; /* of this target */
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
+    uint64_t reload_sequence;             /* see struct full_sync_guard */
     bool must_save;                       /* the primary may lack data that is here */
     bool had_empty_snapshot;              /* the present process has sent one without keys */
     bool is_sync_denied;                  /* SYNC was refused: use one connection for now */

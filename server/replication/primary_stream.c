@@ -9,6 +9,7 @@
 #include "server/dispatch/busy_scripts.h"
 #include "server/persistence/persistence.h"
 #include "server/replication/primary_link_status.h"
+#include "server/request/pause.h"
 #include "server/sys/clock.h"
 
 enum {
@@ -120,7 +121,7 @@ static bool primary_stream_has_failed(void)
 
 /* The connection has ended, and a client's script or CLIENT PAUSE may keep the last writes of the
  * primary from being applied. They may never be sent again, so the script is killed, and the pause
- * is ignored. */
+ * is ignored. DEBUG RELOAD is waited for. */
 static enum applier_result primary_stream_apply_rest(
     struct primary_stream *stream, enum applier_result result, struct error *error)
 {
@@ -128,7 +129,10 @@ static enum applier_result primary_stream_apply_rest(
     int64_t end = clock_monotonic_ms() + LIMIT_MS;
     stream->applier.ignores_pause = true;
     while ((result == APPLY_WAIT || result == APPLY_PAUSED) && clock_monotonic_ms() < end) {
-        if (result == APPLY_WAIT) {
+        bool reloads = pause_is_for(PAUSE_RELOAD);
+        if (reloads)
+            end = clock_monotonic_ms() + LIMIT_MS;
+        if (result == APPLY_WAIT || reloads) {
             busy_script_end_readers();
             primary_socket_sleep(stream->socket->wake, stream->socket->generation, RETRY_MS, NULL);
         }
@@ -155,7 +159,8 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
         primary_link_set_unapplied((int64_t)input->len);
         if (input->len == 0 && input->capacity > INPUT_KEPT)
             buffer_free(input); /* it has grown for a large value */
-        if (result == APPLY_WAIT)
+        if (result == APPLY_WAIT ||
+            (result == APPLY_PAUSED && input->len > 0 && pause_is_for(PAUSE_RELOAD)))
             primary_link_set_held_up();
         if (result == APPLY_OK && !has_more)
             primary_link_set_behind(false);

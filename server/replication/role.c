@@ -14,6 +14,7 @@
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replicas.h"
 #include "server/request/condition.h"
+#include "server/request/pause.h"
 #include "server/store/turn.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -225,7 +226,7 @@ static bool role_awaits_stream(int64_t *since_ms)
         *since_ms = 0;
         return false;
     }
-    if (*since_ms == 0)
+    if (*since_ms == 0 || pause_is_for(PAUSE_RELOAD))
         *since_ms = now;
     busy_script_end_readers();
     return true;
