@@ -10,6 +10,7 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include "server/config/config.h"
+#include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/migrating_keys.h"
 #include "server/replication/replicas.h"
@@ -109,19 +110,27 @@ static void failover_lead_again_later(void *arg)
     pthread_mutex_lock(&changing_role);
     failover_lead_again();
     pthread_mutex_unlock(&changing_role);
+    if (arg)
+        async_reply_send_result(arg, NULL);
 }
 
-static void failover_cancel(const char *why)
+/* The call, if there is one, gets its reply when this node is a primary again. */
+static void failover_cancel(const char *why, struct call *call)
 {
     pthread_mutex_lock(&mutex);
     enum state before = failover.state;
     failover.state = NONE;
     pthread_mutex_unlock(&mutex);
+    bool replies_later =
+        call && before == HANDING_OVER && !call->in_exec && async_reply_is_possible(call);
+    if (call && !replies_later)
+        reply_ok(call->reply);
     if (before == NONE)
         return;
     log_write(LOG_NOTICE, "Failover cancelled: %s", why);
     if (before == HANDING_OVER)
-        thread_pool_run(0, failover_lead_again_later, NULL);
+        thread_pool_run(
+            0, failover_lead_again_later, replies_later ? async_reply_begin(call) : NULL);
     else
         pause_end(PAUSE_FAILOVER);
 }
@@ -182,7 +191,7 @@ static void failover_wait_for_target(int64_t now)
             LOG_WARNING, "Failover target %s:%d: time out exceeded, failing over.", host, port);
         failover_hand_over(host, port);
     } else if (late)
-        failover_cancel("no replica has received all writes within the timeout");
+        failover_cancel("no replica has received all writes within the timeout", NULL);
 }
 
 static void failover_tick(struct executor *executor, unsigned worker, unsigned workers)
@@ -295,9 +304,10 @@ void failover_run(struct call *call)
         reply_error(call->reply, "ERR %s", against);
         return;
     }
-    if (options.abort)
-        failover_cancel("FAILOVER ABORT");
-    else
-        failover_begin(&options);
+    if (options.abort) {
+        failover_cancel("FAILOVER ABORT", call);
+        return;
+    }
+    failover_begin(&options);
     reply_ok(call->reply);
 }

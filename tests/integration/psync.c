@@ -448,8 +448,10 @@ Test(psync, failover_without_a_target_is_called_off)
         10000, strcmp(node_info(primary, "master_failover_state"), "failover-in-progress") == 0);
     node_expect(primary, "-ERR FAILOVER already in progress.", "FAILOVER");
     node_expect(primary, "-ERR REPLICAOF not allowed while failing over.", "REPLICAOF NO ONE");
-    node_expect(primary, "OK", "FAILOVER ABORT");
-    wait_until(10000, strcmp(node_try(primary, "SET k 3"), "OK") == 0);
+    struct raw *admin = raw_open(node_port(primary));
+    raw_expect(admin, "+OK\r\n", "FAILOVER ABORT\r\nSET k 3");
+    raw_expect_next(admin, "+OK\r\n");
+    raw_close(admin);
     cr_expect_str_eq(node_info(primary, "role"), "master");
     raw_close(raw);
 }
