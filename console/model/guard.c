@@ -229,8 +229,10 @@ static bool guard_check_lost_copies(const struct model *model, int primary, stru
     int lost[MODEL_REPLICAS_MAX];
     if ((!node->has_lost_keys && !node->has_pending_loss) || !finding_has_figures(node))
         return true;
+    int64_t kept =
+        recovery_started_empty(node) && node->figures.second_offset <= 0 ? 0 : node->figures.keys;
     for (unsigned i = recovery_list_lost(model, primary, lost); i-- > 0;)
-        if (recovery_lacks_most(model, model->nodes[lost[i]], node->figures.keys))
+        if (recovery_lacks_most(model, model->nodes[lost[i]], kept))
             return error_set(error,
                 "%s has lost keys, and %s, which doesn't answer, may still have them. A move would "
                 "leave them behind. Recover them as slotctl check advises; if nobody needs them, "

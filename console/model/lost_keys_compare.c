@@ -226,8 +226,10 @@ static const struct model_last_seen *lost_keys_find_before_move(
     bool has_loaded_nothing =
         recovery_started_empty(primary) ||
         (primary->figures.second_offset > 0 && primary->figures.loaded_keys == 0);
-    bool is_emptied = has_loaded_nothing && expected > FEW &&
-                      (double)lost_keys_count_left(seen, primary) < expected / FEW_OF;
+    /* Two failovers alone make the same process look like another one. */
+    double few = strcmp(seen->run_id, primary->run_id) == 0 ? 1 : expected / FEW_OF;
+    bool is_emptied =
+        has_loaded_nothing && expected > FEW && (double)lost_keys_count_left(seen, primary) < few;
     return is_emptied || lost_keys_count_rolled_back(seen, primary) > 0 ? seen : NULL;
 }
 

@@ -95,7 +95,7 @@ int recovery_find_successor(const struct model *model, int primary);
 int64_t recovery_count_strays(const struct model *model, int replica);
 /* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
 struct model_last_seen recovery_last_known(const struct model_node *node);
-/* Whether a node that doesn't answer runs this program, "redis" or "valkey". One that was never
+/* Whether a node that doesn't answer runs this program, such as "redis". One that was never
  * seen may run what any other node does. */
 bool recovery_may_run(
     const struct model *model, const struct model_node *node, const char *program);

@@ -446,9 +446,10 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
             "start it again only after you have copied its files: they will be overwritten with "
             "the data of %s, which %s%s",
             finding_node_name(model, primary).text, why,
-            model_node_is_slotd(node) ? ". If it takes over instead, that node's new keys are "
-                                        "replaced, so run slotctl backup first"
-                                      : "");
+            recovery_may_run(model, node, "slotd")
+                ? ". If it takes over instead, that node's new keys are "
+                  "replaced, so run slotctl backup first"
+                : "");
     return text;
 }
 

@@ -726,6 +726,8 @@ Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_
     node_kill(source);
     node_restart(source);
     wait_until(30000, strcmp(node_text(source, "EXISTS b"), "0") == 0);
+    cluster_fill(shards, "{b}new", 80);
+    wait_until(30000, slotctl("-p %d check", target) != 0 && slotctl_printed("takes over instead"));
     cr_expect_eq(slotctl("-p %d -n reshard --to %d --range 3300", target, target), 1);
     cr_expect(slotctl_printed("may still have them"), "%s", slotctl_output);
     slotctl("-p %d check --dismiss", target);
