@@ -225,6 +225,7 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     journal_backlog_start(journal);
     journal_restart(journal, position->id, position->offset);
     data_set_set_contact_ms(0);
+    primary_link_set_behind(true);                 /* writes may have arrived during the load */
     role_set_synced(generation, position->offset); /* the append-only file says so, too */
     aof_switch_restart();
     return true;

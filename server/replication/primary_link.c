@@ -215,7 +215,6 @@ static enum end primary_link_full_sync(struct primary_link *link,
         link->unseen_offset = answer->offset;
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
-        primary_link_set_behind(link->socket.input.len > 0);
         primary_link_set_connected(link);
         return END_RETRY;
     case FULL_SYNC_UNREADABLE:

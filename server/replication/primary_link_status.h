@@ -27,7 +27,8 @@ void primary_link_reset_stats(void); /* CONFIG RESETSTAT: resets the byte count 
 /* Whether there are bytes of the stream, including those in the socket, that are not applied
  * yet. */
 bool primary_link_is_behind(void);
-/* Whether it is behind because a script or DEBUG RELOAD has kept it waiting, now or until recently. */
+/* Whether a script or DEBUG RELOAD has kept it behind, or it is applying the rest of a stream that
+ * has ended. */
 bool primary_link_is_held_up(void);
 /* Bytes of the stream that this node has received but not applied yet. */
 int64_t primary_link_unapplied(void);

@@ -108,8 +108,7 @@ static enum primary_input primary_stream_receive(
     return result;
 }
 
-/* Whether the cluster considers the primary failed, so that this node may have to replace it. */
-static bool primary_stream_has_failed(void)
+bool primary_stream_has_failed(void)
 {
     const struct cluster_view *view = current_view_hold();
     uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
@@ -127,6 +126,7 @@ static enum applier_result primary_stream_apply_rest(
 {
     enum { LIMIT_MS = 5000, RETRY_MS = 2 };
     int64_t end = clock_monotonic_ms() + LIMIT_MS;
+    primary_link_set_held_up();
     stream->applier.ignores_pause = true;
     while ((result == APPLY_WAIT || result == APPLY_PAUSED) && clock_monotonic_ms() < end) {
         bool reloads = pause_is_for(PAUSE_RELOAD);
@@ -147,6 +147,7 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
 {
     struct buffer *input = &stream->socket->input;
     bool has_more = false;
+    int64_t read_ms = 0; /* when has_more was determined */
     stream->began_ms = stream->received_ms = clock_monotonic_ms();
     stream->out.len = 0;
     stream->fsync_wanted = 0;
@@ -162,7 +163,10 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
         if (result == APPLY_WAIT ||
             (result == APPLY_PAUSED && input->len > 0 && pause_is_for(PAUSE_RELOAD)))
             primary_link_set_held_up();
-        if (result == APPLY_OK && !has_more)
+        /* More may have arrived during a slow command, or during the load. */
+        bool must_look =
+            result == APPLY_OK && primary_link_is_behind() && clock_monotonic_ms() - read_ms > 1;
+        if (result == APPLY_OK && !has_more && !must_look)
             primary_link_set_behind(false);
         if (stream->applier.wants_ack || primary_stream_has_fsynced(stream) ||
             clock_monotonic_ms() >= primary_stream_ack_due(stream))
@@ -177,8 +181,10 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
             continue;
         }
         int64_t timeout = config_number(CONFIG_REPL_TIMEOUT) * 1000;
-        switch (primary_stream_receive(
-            stream, primary_stream_receive_timeout(stream, result), &has_more, error)) {
+        enum primary_input received = primary_stream_receive(stream,
+            must_look ? 0 : primary_stream_receive_timeout(stream, result), &has_more, error);
+        read_ms = clock_monotonic_ms();
+        switch (received) {
         case PRIMARY_BROKEN:
             return primary_stream_apply_rest(stream, result, error);
         case PRIMARY_GOT:

@@ -12,6 +12,7 @@
 #include "server/persistence/persistence.h"
 #include "server/replication/primary_link.h"
 #include "server/replication/primary_link_status.h"
+#include "server/replication/primary_stream.h"
 #include "server/replication/replicas.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
@@ -217,32 +218,40 @@ bool role_follow_is_pending(void)
 
 /* A promotion drops what has been received but not applied, and this may be the only copy of
  * acknowledged writes. So scripts that hold it up are killed first. *since_ms: when the wait began,
- * or 0. */
-static bool role_awaits_stream(int64_t *since_ms)
+ * or 0. awaits_lag: also wait for a stream that nothing holds up. */
+static bool role_awaits_stream(int64_t *since_ms, bool awaits_lag)
 {
     enum { LIMIT_MS = 5000 };
     int64_t now = clock_monotonic_ms();
-    if (!primary_link_is_held_up() || (*since_ms != 0 && now - *since_ms > LIMIT_MS)) {
+    bool is_held_up = primary_link_is_held_up(), lags = awaits_lag && primary_link_is_behind();
+    if ((!is_held_up && !lags) || (*since_ms != 0 && now - *since_ms > LIMIT_MS)) {
         *since_ms = 0;
         return false;
     }
     if (*since_ms == 0 || pause_is_for(PAUSE_RELOAD))
         *since_ms = now;
-    busy_script_end_readers();
+    if (is_held_up)
+        busy_script_end_readers();
     return true;
 }
 
 void role_lead(void)
 {
-    for (int64_t since_ms = 0; role_awaits_stream(&since_ms);)
+    pthread_mutex_lock(&change);
+    while (loading)
+        pthread_cond_wait(&load_ended, &change);
+    pthread_mutex_unlock(&change);
+    for (int64_t since_ms = 0; role_awaits_stream(&since_ms, !pause_is_on());)
         usleep(POLL_US);
     role_request(&(struct primary_target){ .port = 0 }, true);
 }
 
+/* The promotion is announced meanwhile. A primary that is still running may then delete its keys,
+ * so its stream isn't followed any further. */
 bool role_try_lead(void)
 {
     static int64_t since_ms; /* used by the bus thread */
-    return !role_awaits_stream(&since_ms) &&
+    return !role_awaits_stream(&since_ms, since_ms != 0 || primary_stream_has_failed()) &&
            role_request(&(struct primary_target){ .port = 0 }, false);
 }
 

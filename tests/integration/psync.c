@@ -494,3 +494,17 @@ Test(psync, a_forced_failover_outlasts_a_broken_full_sync)
     break_forced_failover(false);
     break_forced_failover(true);
 }
+
+Test(psync, a_promotion_first_applies_the_received_writes)
+{
+    struct node *primary = start_primary(""), *replica = node_start_replica(primary, "");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 100000 WRITE");
+    for (int i = 0; i < 1000; i++)
+        node_expect(primary, "OK", "SET k%d v", i);
+    wait_until(10000, node_info_number(replica, "slave_read_repl_offset") >=
+                          node_info_number(primary, "master_repl_offset"));
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    node_expect(replica, "OK", "REPLICAOF NO ONE");
+    node_expect(replica, "1000", "DBSIZE");
+}
