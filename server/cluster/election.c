@@ -162,12 +162,28 @@ static bool election_is_possible(const struct cluster *cluster)
                    cluster->host.replication(cluster->host.context).primary_lost_data));
 }
 
+/* A replica that is shutting down accepts no writes, so it stands only if that saves data. */
+static bool election_is_left_to_sibling(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    for (size_t i = 0;
+         replication->is_stopping && !replication->primary_lost_data && i < cluster->nodes.count;
+         i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (election_is_sibling(cluster, node) && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
+            node->offset > 0 && node->offset >= replication->offset)
+            return true;
+    }
+    return false;
+}
+
 static bool election_is_wanted(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     if (election_is_manual(cluster))
         return true;
     return !cluster->config.replica_no_failover &&
+           !election_is_left_to_sibling(cluster, replication) &&
            (replication->primary_lost_data ||
                (node_is_failed(cluster->myself->primary) && !election_is_promised_away(cluster)));
 }

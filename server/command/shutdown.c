@@ -63,6 +63,8 @@ static struct shutdown {
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
     bool may_leave;         /* step 1 is done */
     enum save_state save;
+    unsigned saves;            /* that have begun */
+    uint64_t changes;          /* changes_since_load when the last one began */
     struct error error;        /* of the save */
     struct callback *refusals; /* of clients that wait for the end */
 } shutdown_state;
@@ -84,6 +86,7 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.patient_until =
             clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.save = SAVE_NOT_BEGUN;
+        shutdown_state.saves = 0;
     } else if (flags & SHUTDOWN_NOSAVE) {
         shutdown_state.later_flags = flags;
     }
@@ -353,9 +356,12 @@ static void shutdown_save(const struct shutdown *now)
 {
     if (!shutdown_check_aof(now))
         return;
+    uint64_t changes = rdb_save_figures().changes_since_load;
     pthread_mutex_lock(&shutdown_mutex);
     if (shutdown_is_open(now->number)) {
         shutdown_state.save = SAVE_RUNS;
+        shutdown_state.saves++;
+        shutdown_state.changes = changes;
         pause_make_final(PAUSE_SHUTDOWN); /* the file would lack later writes */
     }
     pthread_mutex_unlock(&shutdown_mutex);
@@ -364,8 +370,15 @@ static void shutdown_save(const struct shutdown *now)
         shutdown_stop(now);
 }
 
+/* If its primary fails during the save, a replica applies the writes that it has received since. */
 static void shutdown_end_save(const struct shutdown *now)
 {
+    enum { SAVES_MAX = 3 };
+    if (now->save == SAVE_DONE && now->saves < SAVES_MAX &&
+        rdb_save_figures().changes_since_load > now->changes) {
+        shutdown_save(now);
+        return;
+    }
     struct error error = now->error;
     if (now->save == SAVE_FAILED) {
         error_prefix(&error, "Error trying to save the DB, can't exit");

@@ -508,3 +508,24 @@ Test(psync, a_promotion_first_applies_the_received_writes)
     node_expect(replica, "OK", "REPLICAOF NO ONE");
     node_expect(replica, "1000", "DBSIZE");
 }
+
+Test(psync, a_stopping_replica_saves_the_last_writes_of_its_dead_primary)
+{
+    struct node *primary = start_primary(""),
+                *replica = node_start_replica(primary, "save 3600 1\n");
+    node_expect(primary, "OK", "MSET a 1 b 2");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 1000000");
+    struct raw *admin = raw_open(node_port(replica));
+    raw_send_text(admin, "SHUTDOWN\r\n");
+    wait_until(10000, node_info_number(replica, "current_save_keys_total") > 0);
+    node_expect(primary, "OK", "SET a 3");
+    wait_until(10000, node_info_number(replica, "slave_read_repl_offset") >=
+                          node_info_number(primary, "master_repl_offset"));
+    node_kill(primary);
+    cr_assert(raw_wait_closed(admin, 30000));
+    raw_close(admin);
+    node_stop(replica);
+    node_restart(replica);
+    node_expect(replica, "3", "GET a");
+}
