@@ -521,6 +521,8 @@ static bool persistence_config_changed(enum config_id id, struct error *error)
         snapshotter_set_compress(snapshotter, config_is(id));
     else if (id == CONFIG_STOP_WRITES_ON_BGSAVE_ERROR || id == CONFIG_SAVE)
         rdb_save_config_changed();
+    else if (id == CONFIG_DIR && persistence_reload_sequence() % 2 != 0)
+        return error_set(error, "the data is being replaced. Try again when it has been loaded");
     else if (id == CONFIG_DIR)
         return aof_switch_check_dir(error);
     else if (id == CONFIG_APPENDONLY && config_is(id))
