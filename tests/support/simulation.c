@@ -85,7 +85,7 @@ struct sim_node {
     enum sim_disk disk;
     int64_t disk_since;
     bool is_unsaved, has_unsaved_promotion; /* because its disk is read-only */
-    bool behind;
+    bool behind, is_stopping;
     struct slot_set keys;
 };
 
@@ -520,6 +520,7 @@ static struct cluster_replication sim_replication_state(void *context)
         .disk_stalled_ms = node->disk == SIM_DISK_HANGS ? node->sim->now - node->disk_since : 0,
         .has_unsaved_promotion = node->has_unsaved_promotion,
         .behind = node->behind,
+        .is_stopping = node->is_stopping,
     };
 }
 
@@ -967,6 +968,11 @@ void sim_set_disk(struct sim *sim, unsigned node, enum sim_disk disk)
 void sim_hold_back(struct sim *sim, unsigned node, bool behind)
 {
     sim->nodes[node].behind = behind;
+}
+
+void sim_begin_shutdown(struct sim *sim, unsigned node)
+{
+    sim->nodes[node].is_stopping = true;
 }
 
 void sim_drop_connects(struct sim *sim, unsigned node, bool drop)

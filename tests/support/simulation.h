@@ -135,6 +135,8 @@ enum sim_disk {
 void sim_set_disk(struct sim *sim, unsigned node, enum sim_disk disk);
 /* The node, a replica, has received writes that it has not applied yet. */
 void sim_hold_back(struct sim *sim, unsigned node, bool behind);
+/* The node begins a shutdown that never ends. */
+void sim_begin_shutdown(struct sim *sim, unsigned node);
 /* Connections that the node tries to open get no answer. */
 void sim_drop_connects(struct sim *sim, unsigned node, bool drop);
 

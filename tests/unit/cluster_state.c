@@ -127,6 +127,17 @@ Test(cluster_state, a_replica_that_has_more_writes_to_apply_waits_for_a_node_tim
     }
 }
 
+Test(cluster_state, a_replica_that_is_shutting_down_leaves_the_election_to_its_sibling)
+{
+    for (unsigned sibling = 3; sibling <= 6; sibling += 3) {
+        struct sim *sim = sim_create_formed(9, 3, 30);
+        sim_begin_shutdown(sim, 9 - sibling);
+        sim_kill(sim, 0);
+        cr_expect(sim_run_until(sim, node_leads, &sibling, 4 * TIMEOUT));
+        sim_free(sim);
+    }
+}
+
 Test(cluster_state, a_primary_that_restarts_fast_is_not_replaced)
 {
     for (uint64_t seed = (uint64_t)test_amount(10, 2); seed > 0; seed--) {
