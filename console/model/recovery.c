@@ -223,8 +223,13 @@ bool recovery_has_followed(const struct model_node *node, const struct model_nod
 bool recovery_is_far_behind(const struct model_node *primary, const struct model_node *replica)
 {
     int64_t missing = primary->figures.keys - replica->figures.keys;
-    return replica->lag >= MODEL_FAR_BEHIND_BYTES ||
-           (replica->lag > 0 && missing > FAR_BEHIND_KEYS && missing > primary->figures.keys / 10);
+    int64_t lag = replica->lag, gap = primary->figures.offset - replica->figures.offset;
+    /* The lag that a primary reports includes up to a second of unacknowledged writes. */
+    if (gap < lag && primary->figures.replid[0] != '\0' &&
+        strcmp(primary->figures.replid, replica->figures.replid) == 0)
+        lag = gap;
+    return lag >= MODEL_FAR_BEHIND_BYTES ||
+           (lag > 0 && missing > FAR_BEHIND_KEYS && missing > primary->figures.keys / 10);
 }
 
 /* Whether another node of the shard has been seen at a higher offset of the same history. */
