@@ -125,14 +125,19 @@ void step_guard_refuse(struct operation *operation, const char *why)
     step_end(operation, OPERATION_FAILED, "%s", why);
 }
 
-/* Runs the step, after step_join if it lets a node join, or prepares one for that. */
+/* Runs the step, after step_join if it lets a node join, or prepares one for that. Moves and
+ * `create` handle a cancellation themselves. */
 static void step_guard_pass(struct operation *operation)
 {
     enum plan_step_kind kind = step_current(operation)->kind;
     enum plan_kind plan = operation->plan.kind;
-    if (kind == PLAN_MEET || kind == PLAN_NEW_ID || (kind == PLAN_RESET && plan == PLAN_CREATE) ||
-        ((kind == PLAN_ADD_SLOTS || kind == PLAN_SET_EPOCH) &&
-            (plan == PLAN_CREATE || plan == PLAN_ADD)))
+    if (operation->cancelling && step_guards[kind].guarded && kind != PLAN_MOVE &&
+        plan != PLAN_CREATE)
+        step_end_cancelled(operation);
+    else if (kind == PLAN_MEET || kind == PLAN_NEW_ID ||
+             (kind == PLAN_RESET && plan == PLAN_CREATE) ||
+             ((kind == PLAN_ADD_SLOTS || kind == PLAN_SET_EPOCH) &&
+                 (plan == PLAN_CREATE || plan == PLAN_ADD)))
         step_join(operation);
     else
         step_run(operation);

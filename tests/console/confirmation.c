@@ -228,3 +228,20 @@ Test(console_confirmation, new_writes_that_a_stalled_replica_lacks_invalidate_it
     cluster_fill(cluster, "new", 3000);
     confirm(terminal, "has received keys since the plan was made");
 }
+
+/* The checks wait for a node that hangs. */
+Test(console_confirmation, a_failover_can_be_cancelled_during_its_checks, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%scluster-node-timeout 60000\n", quick_sync);
+    struct node *replica = cluster->nodes[1];
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    struct terminal *terminal = open_dashboard(cluster->nodes[0]);
+    enter(terminal, scratch_printf(":failover %d", node_port(replica)), "Confirm the failover");
+    node_pause(replica);
+    press(terminal, "Down Enter x", "Cancel the operation?");
+    press(terminal, "Down Enter", "cancelling");
+    node_resume(replica);
+    terminal_wait(terminal, SHOW_MS, "cancelled after 0 of");
+    cr_expect(node_info_is(replica, "role", "slave"));
+    terminal_end(terminal);
+}
