@@ -162,13 +162,16 @@ static bool election_is_possible(const struct cluster *cluster)
                    cluster->host.replication(cluster->host.context).primary_lost_data));
 }
 
-/* A replica that is shutting down accepts no writes, so it stands only if that saves data. */
+/* A replica that is shutting down accepts no writes, so it stands only if that saves data, or
+ * if its siblings have had their turn: they may be shutting down, too. */
 static bool election_is_left_to_sibling(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    for (size_t i = 0;
-         replication->is_stopping && !replication->primary_lost_data && i < cluster->nodes.count;
-         i++) {
+    if (!replication->is_stopping || replication->primary_lost_data ||
+        cluster->now - cluster->myself->primary->fail_time >
+            DELAY + DELAY_RANDOM + DELAY_OF_RANK + REQUEST_AGAIN)
+        return false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (election_is_sibling(cluster, node) && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
             node->offset > 0 && node->offset >= replication->offset)

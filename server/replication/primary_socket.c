@@ -271,6 +271,11 @@ enum primary_input primary_socket_receive(
     if (ready != PRIMARY_GOT)
         return ready;
     ssize_t got = transport_read(&socket->transport, &socket->input, most);
+    if (got > 0 && role_is_stream_closed()) {
+        socket->input.len -= (size_t)got;
+        error_set(error, "this node is being promoted");
+        return PRIMARY_BROKEN;
+    }
     if (got > 0)
         primary_link_count_bytes((size_t)got);
     if (got > 0 || got == -EAGAIN)

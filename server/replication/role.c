@@ -38,7 +38,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target target; /* written under both, read under either */
 static _Atomic uint64_t generation;  /* the target's; written under mutex */
 
-static atomic_bool follow_is_pending; /* written by the bus thread */
+static atomic_bool follow_is_pending, is_stream_closed; /* written by the bus thread */
 
 void role_open(struct journal *the_journal)
 {
@@ -206,6 +206,7 @@ bool role_try_follow(const struct node_id *node, const char *host, int port, enu
     struct primary_target next =
         role_new_target(host[0] ? host : PRIMARY_HOST_UNKNOWN, port, false, data);
     next.node = *node;
+    atomic_store(&is_stream_closed, false);
     bool done = role_request(&next, false);
     atomic_store(&follow_is_pending, !done);
     return done;
@@ -246,13 +247,21 @@ void role_lead(void)
     role_request(&(struct primary_target){ .port = 0 }, true);
 }
 
-/* The promotion is announced meanwhile. A primary that is still running may then delete its keys,
- * so its stream isn't followed any further. */
+/* The promotion is announced after the first call, whatever it returns. A primary that is still
+ * running may then delete the keys of its lost slots, and send these deletions. */
 bool role_try_lead(void)
 {
     static int64_t since_ms; /* used by the bus thread */
-    return !role_awaits_stream(&since_ms, since_ms != 0 || primary_stream_has_failed()) &&
+    bool awaits_lag = since_ms != 0 || primary_stream_has_failed();
+    if (!awaits_lag)
+        atomic_store(&is_stream_closed, true);
+    return !role_awaits_stream(&since_ms, awaits_lag) &&
            role_request(&(struct primary_target){ .port = 0 }, false);
+}
+
+bool role_is_stream_closed(void)
+{
+    return atomic_load(&is_stream_closed);
 }
 
 void role_close(void)

@@ -10,6 +10,7 @@
 #include "tests/support/writer.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 TestSuite(mixed, .init = nodes_begin, .fini = nodes_end, .timeout = 150);
 
@@ -379,4 +380,29 @@ Test(mixed, messages_reach_both)
         raw_close(plain[i]);
         raw_close(sharded[i]);
     }
+}
+
+/* With a slot that its replica hasn't heard of, Valkey stays a primary, and deletes the keys of the
+ * others. The slow command delays the replica's change of role. */
+Test(mixed, a_promoted_replica_ignores_the_deletions_of_its_old_primary, VARIANT_TEST)
+{
+    const char *slotd = server_path(), *valkey = "build/peers/valkey/server";
+    if (access(valkey, X_OK) != 0)
+        cr_skip_test("there is no %s: `make deps` could not fetch it", valkey);
+    setenv("SERVER", valkey, 1);
+    struct cluster *cluster = cluster_start(2, 0,
+        "cluster-require-full-coverage no\ncluster-node-timeout 60000\nrepl-diskless-sync-delay "
+        "0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, slotd);
+    node_expect(primary, "OK", "CLUSTER DELSLOTS 0");
+    node_expect(replica, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(primary));
+    wait_until(
+        20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
+    node_text(primary, "EVAL %s 1 b", "for i=1,300000 do redis.call('ZADD',KEYS[1],i,i) end");
+    wait_until(60000, node_in_sync(replica, primary));
+    node_expect(primary, "300000", "ZUNIONSTORE {b}union 4 b b b b");
+    node_expect(primary, "OK", "CLUSTER ADDSLOTS 0");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_info_is(replica, "role", "master"));
+    wait_until(20000, strcmp(node_text(replica, "EXISTS b"), "1") == 0);
 }
