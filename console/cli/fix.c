@@ -1,6 +1,7 @@
 /* fix: repairs what `check` finds. After each repair the cluster is checked again, because one
  * repair can make others unnecessary, or possible. */
 #include "console/cli/cli_findings.h"
+#include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_plan.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
@@ -345,6 +346,9 @@ static int fix_all(struct fix *fix)
         bool may_return = finding->repair == REPAIR_MEET;
         if (!fix_repair(fix, finding, &code))
             return code;
+        if (cli_interrupt_has_arrived())
+            return cli_fail(
+                cli, CLI_PROBLEM, "interrupted; run slotctl fix again for any remaining repairs");
         if (fix->done == done || cli->options.dry_run)
             continue;
         if (cli_find_all(cli, false, false) == NULL)

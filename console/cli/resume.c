@@ -255,6 +255,21 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
     return CLI_DONE;
 }
 
+/* The command that undoes a failover names the old primary. If that is still the primary, the
+ * command would perform the failover instead. */
+static bool resume_would_fail_over(const struct model *model, const json_t *about)
+{
+    size_t i;
+    json_t *step;
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        const char *name = json_string_value(json_object_get(step, "step"));
+        if (name != NULL && strcmp(name, "failover") == 0)
+            return operation_about_is_as_before(about, model);
+    }
+    return false;
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -296,14 +311,15 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *outer = cli->file;
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;
-    code = batch_run_lines(cli, lines);
+    bool is_undone = back && resume_would_fail_over(cli->model, entry->about);
+    code = is_undone ? CLI_DONE : batch_run_lines(cli, lines);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)
         code = resume_fail_gone(cli, entry, gone, back);
     json_decref(lines);
     /* Perhaps a command named a node that is gone, has never joined, or is already in the new
      * cluster. But a move that fails after its last slot reports lost keys. */
-    if (code != CLI_DONE && !cli->move_failed && code != CLI_NOT_CONFIRMED &&
+    if ((code != CLI_DONE || is_undone) && !cli->move_failed && code != CLI_NOT_CONFIRMED &&
         (back ? operation_about_is_as_before(entry->about, cli->model)
               : operation_about_is_reached(entry->about, cli->model))) {
         cli_print(cli, "the cluster has already reached the intended state\n");

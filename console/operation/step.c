@@ -345,12 +345,23 @@ void step_end_cancelled(struct operation *operation)
         operation->plan.step_count);
 }
 
+bool step_may_cancel(const struct operation *operation)
+{
+    const struct plan *plan = &operation->plan;
+    const struct plan_step *step = step_current(operation),
+                           *reset = plan_find_step(plan, PLAN_RESET),
+                           *replicate = plan_find_step(plan, PLAN_REPLICATE);
+    return operation->cancelling && !(plan->kind == PLAN_REPAIR && reset != NULL &&
+                                        replicate != NULL && reset < step && step <= replicate);
+}
+
 /* Ends a cancelled operation where it can end between two steps. */
 static bool step_cancel(struct operation *operation)
 {
     enum plan_kind plan = operation->plan.kind;
     enum plan_step_kind next = step_current(operation)->kind;
-    if (!operation->cancelling || next == PLAN_BAR_ELECTION || next == PLAN_ALLOW_ELECTION)
+    if (!step_may_cancel(operation) || (plan == PLAN_ADD && next == PLAN_AGREE) ||
+        next == PLAN_BAR_ELECTION || next == PLAN_ALLOW_ELECTION)
         return false;
     if (plan == PLAN_CREATE && next != PLAN_REPLICATE && next != PLAN_WAIT_OK) {
         step_setup_undo(operation);

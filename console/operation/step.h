@@ -187,6 +187,9 @@ bool step_followers_check(const struct operation *operation, struct error *error
 /* Like step_election_report. */
 void step_followers_report(struct operation *operation);
 void step_followers_free(struct step_followers *followers); /* NULL is fine */
+/* Whether the operation is being cancelled, and may end at this step. A replica that has been reset
+ * for a full sync is first returned to its shard. */
+bool step_may_cancel(const struct operation *operation);
 /* Begins the step operation->step, or ends the operation if there is none. */
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */

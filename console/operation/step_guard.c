@@ -131,7 +131,7 @@ static void step_guard_pass(struct operation *operation)
 {
     enum plan_step_kind kind = step_current(operation)->kind;
     enum plan_kind plan = operation->plan.kind;
-    if (operation->cancelling && step_guards[kind].guarded && kind != PLAN_MOVE &&
+    if (step_may_cancel(operation) && step_guards[kind].guarded && kind != PLAN_MOVE &&
         plan != PLAN_CREATE)
         step_end_cancelled(operation);
     else if (kind == PLAN_MEET || kind == PLAN_NEW_ID ||

@@ -113,8 +113,10 @@ void action_cancel(struct tui *tui)
 {
     struct choice_dialog *dialog = choice_dialog_new("Cancel the operation?");
     choice_dialog_add_text(dialog, "%s", tasks_at(tui->tasks, 0)->title);
-    choice_dialog_add_text(dialog, "Slots that have already moved stay on their new node. Moves in "
-                                   "progress are finished or rolled back.");
+    if (tasks_at(tui->tasks, 0)->progress.slots_total > 0)
+        choice_dialog_add_text(dialog,
+            "Slots that have already moved stay on their new node. Moves in "
+            "progress are finished or rolled back.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Let it continue");
     choice_dialog_add_row(dialog, ANSWER_STOP, -1, "Cancel it");
     choice_dialog_open(tui, dialog, action_stop, NULL);

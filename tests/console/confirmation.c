@@ -242,6 +242,8 @@ Test(console_confirmation, a_failover_can_be_cancelled_during_its_checks, CASE_T
     press(terminal, "Down Enter", "cancelling");
     node_resume(replica);
     terminal_wait(terminal, SHOW_MS, "cancelled after 0 of");
-    cr_expect(node_info_is(replica, "role", "slave"));
     terminal_end(terminal);
+    cr_expect_eq(
+        slotctl("-p %d --yes resume 1 --back", node_port(replica)), 0, "%s", slotctl_output);
+    cr_expect(node_info_is(replica, "role", "slave"));
 }
