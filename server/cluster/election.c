@@ -7,7 +7,7 @@
  *   The primary is up, but came back without          The same: after 50 to 100 ms, if this is
  *   data that this replica has.                       surely the best replica.
  *   CLUSTER FAILOVER, and the replica has all data.   At once.
- *   CLUSTER FAILOVER FORCE.                           At once, or within a second if it is behind.
+ *   CLUSTER FAILOVER FORCE.                           At once.
  *
  * It never does if it has never had all data of its primary, or with cluster-replica-no-failover;
  * nor, for a node timeout, if it has promised that to its primary (lease.c). CLUSTER FAILOVER
@@ -67,7 +67,6 @@ enum {
     FAST_DELAY = 50,
     FAST_RANDOM = 50,
     SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
-    FORCED_DELAY = 1000, /* of a manual failover, while received writes are being applied */
     REQUEST_AGAIN = 500,
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
@@ -281,9 +280,8 @@ static bool election_awaits_stream(
 {
     bool has_more =
         replication->behind || (cluster->myself->primary->refusals.crashed && replication->link_up);
-    int64_t limit =
-        cluster->manual_failover.deadline == 0 ? cluster->config.node_timeout : FORCED_DELAY;
-    return has_more && cluster->now - cluster->election.start_time < limit;
+    return has_more && cluster->manual_failover.deadline == 0 &&
+           cluster->now - cluster->election.start_time < cluster->config.node_timeout;
 }
 
 static bool election_awaits_sibling(const struct cluster *cluster)

@@ -26,7 +26,8 @@ enum { CONNECT_MS = 10 * 1000 };
 /* The connection as other threads may see and break it; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int open_fd = -1;
-static int snapshot_fd = -1; /* the second connection of a dual-channel sync */
+static int snapshot_fd = -1;       /* the second connection of a dual-channel sync */
+static uint64_t barred_generation; /* see primary_socket_bar */
 static struct primary_connection described;
 static atomic_bool killed; /* only written under it: see primary_socket_is_killed */
 
@@ -77,6 +78,8 @@ static void primary_socket_publish(const struct primary_socket *socket, int fd, 
         snapshot_fd = fd;
     else
         primary_socket_set_open(fd, tls);
+    if (fd >= 0 && socket->generation == barred_generation)
+        shutdown(fd, SHUT_RDWR);
     pthread_mutex_unlock(&mutex);
 }
 
@@ -105,6 +108,15 @@ bool primary_socket_break(const char *address, bool drops_rest)
         atomic_store(&killed, true);
     pthread_mutex_unlock(&mutex);
     return broken;
+}
+
+void primary_socket_bar(uint64_t generation)
+{
+    pthread_mutex_lock(&mutex);
+    barred_generation = generation;
+    if (generation != 0 && open_fd >= 0)
+        primary_socket_shut_down();
+    pthread_mutex_unlock(&mutex);
 }
 
 bool primary_socket_is_killed(void)
@@ -271,11 +283,6 @@ enum primary_input primary_socket_receive(
     if (ready != PRIMARY_GOT)
         return ready;
     ssize_t got = transport_read(&socket->transport, &socket->input, most);
-    if (got > 0 && role_is_stream_closed()) {
-        socket->input.len -= (size_t)got;
-        error_set(error, "this node is being promoted");
-        return PRIMARY_BROKEN;
-    }
     if (got > 0)
         primary_link_count_bytes((size_t)got);
     if (got > 0 || got == -EAGAIN)

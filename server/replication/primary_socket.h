@@ -61,6 +61,9 @@ bool primary_socket_is_killed(void);
 /* Breaks the connection, or the attempt to open it, if TCP is retransmitting. Returns whether it
  * did. Any thread. */
 bool primary_socket_break_stalled(void);
+/* Breaks the connection, and any later one of this generation (role.h). What has arrived can still
+ * be read. 0 lifts the bar. Any thread. */
+void primary_socket_bar(uint64_t generation);
 /* Waits for bytes, receives at most `most` and appends them to the input: see transport_read. */
 enum primary_input primary_socket_receive(
     struct primary_socket *socket, size_t most, int timeout_ms, struct error *error);

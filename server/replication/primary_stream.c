@@ -108,7 +108,8 @@ static enum primary_input primary_stream_receive(
     return result;
 }
 
-bool primary_stream_has_failed(void)
+/* Whether the cluster considers the primary failed, so that this node may have to replace it. */
+static bool primary_stream_has_failed(void)
 {
     const struct cluster_view *view = current_view_hold();
     uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;

@@ -21,8 +21,5 @@ struct primary_stream {
 /* Applies the stream until it ends, beginning with the bytes already in the socket's input. The
  * error says why it ended. APPLY_OK: the connection is lost, or the primary is silent. */
 enum applier_result primary_stream_follow(struct primary_stream *stream, struct error *error);
-/* Whether the cluster considers the primary failed, so that this node may have to replace it. Any
- * thread. */
-bool primary_stream_has_failed(void);
 
 #endif

@@ -12,7 +12,7 @@
 #include "server/persistence/persistence.h"
 #include "server/replication/primary_link.h"
 #include "server/replication/primary_link_status.h"
-#include "server/replication/primary_stream.h"
+#include "server/replication/primary_socket.h"
 #include "server/replication/replicas.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
@@ -38,7 +38,8 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target target; /* written under both, read under either */
 static _Atomic uint64_t generation;  /* the target's; written under mutex */
 
-static atomic_bool follow_is_pending, is_stream_closed; /* written by the bus thread */
+static atomic_bool follow_is_pending; /* written by the bus thread */
+static int64_t lead_since_ms;         /* for role_awaits_stream; used by the bus thread */
 
 void role_open(struct journal *the_journal)
 {
@@ -201,15 +202,23 @@ void role_follow_on_request(const char *host, int port)
     role_request(&next, true);
 }
 
+/* The cluster acts on a change at once, even if it has to be retried here. The old primary may then
+ * delete the keys of the slots that it has lost, and these deletions must not arrive. */
+static bool role_end_stream_unless(bool is_changed)
+{
+    primary_socket_bar(is_changed ? 0 : role_generation());
+    return is_changed;
+}
+
 bool role_try_follow(const struct node_id *node, const char *host, int port, enum primary_data data)
 {
     struct primary_target next =
         role_new_target(host[0] ? host : PRIMARY_HOST_UNKNOWN, port, false, data);
     next.node = *node;
-    atomic_store(&is_stream_closed, false);
     bool done = role_request(&next, false);
     atomic_store(&follow_is_pending, !done);
-    return done;
+    lead_since_ms = 0;
+    return role_end_stream_unless(done);
 }
 
 bool role_follow_is_pending(void)
@@ -219,12 +228,12 @@ bool role_follow_is_pending(void)
 
 /* A promotion drops what has been received but not applied, and this may be the only copy of
  * acknowledged writes. So scripts that hold it up are killed first. *since_ms: when the wait began,
- * or 0. awaits_lag: also wait for a stream that nothing holds up. */
-static bool role_awaits_stream(int64_t *since_ms, bool awaits_lag)
+ * or 0. */
+static bool role_awaits_stream(int64_t *since_ms)
 {
     enum { LIMIT_MS = 5000 };
     int64_t now = clock_monotonic_ms();
-    bool is_held_up = primary_link_is_held_up(), lags = awaits_lag && primary_link_is_behind();
+    bool is_held_up = primary_link_is_held_up(), lags = !pause_is_on() && primary_link_is_behind();
     if ((!is_held_up && !lags) || (*since_ms != 0 && now - *since_ms > LIMIT_MS)) {
         *since_ms = 0;
         return false;
@@ -242,26 +251,15 @@ void role_lead(void)
     while (loading)
         pthread_cond_wait(&load_ended, &change);
     pthread_mutex_unlock(&change);
-    for (int64_t since_ms = 0; role_awaits_stream(&since_ms, !pause_is_on());)
+    for (int64_t since_ms = 0; role_awaits_stream(&since_ms);)
         usleep(POLL_US);
     role_request(&(struct primary_target){ .port = 0 }, true);
 }
 
-/* The promotion is announced after the first call, whatever it returns. A primary that is still
- * running may then delete the keys of its lost slots, and send these deletions. */
 bool role_try_lead(void)
 {
-    static int64_t since_ms; /* used by the bus thread */
-    bool awaits_lag = since_ms != 0 || primary_stream_has_failed();
-    if (!awaits_lag)
-        atomic_store(&is_stream_closed, true);
-    return !role_awaits_stream(&since_ms, awaits_lag) &&
-           role_request(&(struct primary_target){ .port = 0 }, false);
-}
-
-bool role_is_stream_closed(void)
-{
-    return atomic_load(&is_stream_closed);
+    return role_end_stream_unless(!role_awaits_stream(&lead_since_ms) &&
+                                  role_request(&(struct primary_target){ .port = 0 }, false));
 }
 
 void role_close(void)

@@ -38,8 +38,6 @@ void role_lead(void);
 bool role_try_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool role_try_lead(void);
-/* Whether a promotion has begun, so that any further bytes of the primary must be dropped. Any thread. */
-bool role_is_stream_closed(void);
 /* Whether the last role_try_follow() has returned false. The node is then still connected to its
  * previous primary, although CLUSTER REPLICATE has been answered. Any thread. */
 bool role_follow_is_pending(void);

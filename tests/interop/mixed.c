@@ -401,8 +401,9 @@ Test(mixed, a_promoted_replica_ignores_the_deletions_of_its_old_primary, VARIANT
     node_text(primary, "EVAL %s 1 b", "for i=1,300000 do redis.call('ZADD',KEYS[1],i,i) end");
     wait_until(60000, node_in_sync(replica, primary));
     node_expect(primary, "300000", "ZUNIONSTORE {b}union 4 b b b b");
+    node_expect(primary, "OK", "SET {b}last value");
     node_expect(primary, "OK", "CLUSTER ADDSLOTS 0");
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_info_is(replica, "role", "master"));
-    wait_until(20000, strcmp(node_text(replica, "EXISTS b"), "1") == 0);
+    wait_until(20000, strcmp(node_text(replica, "EXISTS b {b}last"), "2") == 0);
 }
