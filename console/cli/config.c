@@ -344,9 +344,9 @@ static bool config_has_unpolled(const struct model *model, const struct cli_node
     return false;
 }
 
-/* Shows the change, and asks. Returns an exit code. *accepts_loss: set if a loss was shown. */
+/* Shows the change, and asks. Returns an exit code. */
 static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
-    const struct config_request *request, bool *accepts_loss)
+    const struct config_request *request, bool accepts_loss)
 {
     struct error error;
     if (!config_change_check(request, &error))
@@ -359,12 +359,11 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
         cli_announce(cli, "warning: %s", loss.text);
     if (cli->options.dry_run)
         return CLI_DONE;
-    if (loss.text[0] != '\0' && cli->options.yes && !*accepts_loss)
+    if (loss.text[0] != '\0' && cli->options.yes && !accepts_loss)
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was changed: %s. Run config %s with --accept-loss, or omit --yes and confirm "
             "it at the prompt",
             loss.text, request->undo ? "undo" : "set");
-    *accepts_loss |= loss.text[0] != '\0';
     if (!cli_plan_confirm(cli, "Change it?"))
         return CLI_NOT_CONFIRMED;
     loss = config_loss_find(cli->model, request->directive, request->to, &loss);
@@ -382,7 +381,7 @@ static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
     bool accepts_loss = arguments->values[CONFIG_ACCEPT_LOSS] != NULL;
     request->nodes = targets;
     request->rewrite |= arguments->values[CONFIG_REWRITE] != NULL;
-    int code = config_confirm(cli, nodes, request, &accepts_loss);
+    int code = config_confirm(cli, nodes, request, accepts_loss);
     if (code == CLI_DONE && !cli->options.dry_run)
         code = request->undo ? config_change_all(&job)
                              : cli_plan_run_whole(cli, config_about(request, accepts_loss),

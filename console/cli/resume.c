@@ -255,21 +255,6 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
     return CLI_DONE;
 }
 
-/* The command that undoes a failover names the old primary. If that is still the primary, the
- * command would perform the failover instead. */
-static bool resume_would_fail_over(const struct model *model, const json_t *about)
-{
-    size_t i;
-    json_t *step;
-    json_array_foreach(json_object_get(about, "steps"), i, step)
-    {
-        const char *name = json_string_value(json_object_get(step, "step"));
-        if (name != NULL && strcmp(name, "failover") == 0)
-            return operation_about_is_as_before(about, model);
-    }
-    return false;
-}
-
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -277,7 +262,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct error error, warning;
     bool may_have_lost_keys = interrupted_may_have_lost_keys(entry, cli->model, &warning);
     int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model),
-        moved = operation_about_find_moved(entry->about, lines, cli->model);
+        moved = operation_about_find_moved(entry->about, lines, cli->model),
+        unreplaced = operation_about_find_unreplaced(entry->about, cli->model);
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
@@ -294,6 +280,12 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             "command yourself with a node of the intended shard; slotctl resume %u --forget "
             "removes the operation from the list",
             back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);
+    else if (!back && cli->options.yes && operation_about_forces_running(entry->about, cli->model))
+        code = cli_fail(cli, CLI_PROBLEM,
+            "the shard has a running primary, so a forced failover may no longer be needed, and "
+            "would lose writes. See slotctl check, or omit --yes to review the plan; slotctl "
+            "resume %u --forget removes the operation from the list",
+            entry->number);
     else if (back && !operation_about_can_undo(entry->about, cli->model, &error))
         code = cli_fail(cli, CLI_PROBLEM, "this operation can't be undone: %s", error.text);
     else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
@@ -311,7 +303,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *outer = cli->file;
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;
-    bool is_undone = back && resume_would_fail_over(cli->model, entry->about);
+    /* The command that undoes a failover names the old primary, and would now replace it. */
+    bool is_undone = back && unreplaced != MODEL_NOBODY;
     code = is_undone ? CLI_DONE : batch_run_lines(cli, lines);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)
@@ -319,9 +312,9 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     json_decref(lines);
     /* Perhaps a command named a node that is gone, has never joined, or is already in the new
      * cluster. But a move that fails after its last slot reports lost keys. */
-    if ((code != CLI_DONE || is_undone) && !cli->move_failed && code != CLI_NOT_CONFIRMED &&
-        (back ? operation_about_is_as_before(entry->about, cli->model)
-              : operation_about_is_reached(entry->about, cli->model))) {
+    if (is_undone || (code != CLI_DONE && !cli->move_failed && code != CLI_NOT_CONFIRMED &&
+                         (back ? operation_about_is_as_before(entry->about, cli->model)
+                               : operation_about_is_reached(entry->about, cli->model)))) {
         cli_print(cli, "the cluster has already reached the intended state\n");
         cli->error[0] = '\0';
         code = CLI_DONE;

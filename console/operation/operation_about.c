@@ -289,6 +289,8 @@ json_t *operation_about_plan(const struct plan *plan)
     } else if (repeats_moves && plan->by != PLAN_BY_LOAD) {
         json_object_set_new(about, "identity", operation_about_continue(plan));
     }
+    if (plan->mode != PLAN_FAILOVER_PLAIN)
+        json_object_set_new(about, "is_forced", json_true());
     json_object_set_new(about, "empties", operation_about_empties(plan));
     json_object_set_new(about, "without_aof", operation_about_without_aof(plan));
     operation_about_add_work(about, plan);

@@ -250,6 +250,32 @@ int operation_about_find_refilled(const json_t *about, const struct model *model
     return MODEL_NOBODY;
 }
 
+/* The "node" or "peer" of a failover; MODEL_NOBODY for other operations. */
+static int operation_about_find_in_failover(
+    const json_t *about, const struct model *model, const char *member)
+{
+    const json_t *step = json_array_get(json_object_get(about, "steps"), 0);
+    const char *name = json_string_value(json_object_get(step, "step"));
+    return name != NULL && strcmp(name, "failover") == 0
+               ? operation_about_find(model, json_string_value(json_object_get(step, member)))
+               : MODEL_NOBODY;
+}
+
+int operation_about_find_unreplaced(const json_t *about, const struct model *model)
+{
+    int primary = operation_about_find_in_failover(about, model, "peer");
+    return primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 ? primary
+                                                                            : MODEL_NOBODY;
+}
+
+bool operation_about_forces_running(const json_t *about, const struct model *model)
+{
+    int replica = operation_about_find_in_failover(about, model, "node");
+    int primary = replica != MODEL_NOBODY ? plan_primary_of(model, replica) : MODEL_NOBODY;
+    return json_is_true(json_object_get(about, "is_forced")) && primary != MODEL_NOBODY &&
+           primary != replica && model_node_responds(model->nodes[primary]);
+}
+
 bool operation_about_is_of(const json_t *about, const struct model *model)
 {
     const char *id;

@@ -236,13 +236,15 @@ Test(console_confirmation, a_failover_can_be_cancelled_during_its_checks, CASE_T
     struct node *replica = cluster->nodes[1];
     wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
     struct terminal *terminal = open_dashboard(cluster->nodes[0]);
-    enter(terminal, scratch_printf(":failover %d", node_port(replica)), "Confirm the failover");
+    enter(terminal, scratch_printf(":failover %d --force", node_port(replica)),
+        "Confirm the failover");
     node_pause(replica);
     press(terminal, "Down Enter x", "Cancel the operation?");
     press(terminal, "Down Enter", "cancelling");
     node_resume(replica);
     terminal_wait(terminal, SHOW_MS, "cancelled after 0 of");
     terminal_end(terminal);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", node_port(replica)), 1, "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d --yes resume 1 --back", node_port(replica)), 0, "%s", slotctl_output);
     cr_expect(node_info_is(replica, "role", "slave"));
