@@ -244,6 +244,16 @@ static bool dispatch_is_between_roles(const struct call *call)
     return !call->slot && (condition_all() & BETWEEN) == BETWEEN;
 }
 
+/* A node that has been replaced stays a primary until its scripts have ended. FLUSHALL must not run
+ * just before it becomes a replica. */
+static bool dispatch_awaits_demotion(const struct call *call)
+{
+    return __builtin_expect(condition_all() & CONDITION_SLOTS_OUTDATED, 0) && !call->slot &&
+           call_from_client(call) &&
+           admission_flags(call->session, call->entry->command) & CMD_WRITE &&
+           redirect_is_deposed();
+}
+
 /* While FAILOVER hands over, the new primary is still a replica and would send the client back. So
  * the request waits. */
 static enum dispatch_result dispatch_redirect_to_primary(struct call *call, const char *error)
@@ -389,7 +399,7 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
         call_wait_for(call, &slot_queue_all);
         return dispatch_wait_for_script(call);
     }
-    if (admission_must_wait(call))
+    if (admission_must_wait(call) || dispatch_awaits_demotion(call))
         return DISPATCH_RETRY;
     if (dispatch_only_queues(call)) {
         transaction_add(session, call->entry, call->argv, call->argc);

@@ -5,6 +5,7 @@
 #include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/hosts.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
@@ -837,4 +838,21 @@ Test(last_copy_primary, primary_that_may_have_been_replaced_takes_no_slot)
     node_expect(target, "-CLUSTERDOWN*", "CLUSTER SETSLOT 0 NODE %s", id);
     node_resume(source);
     wait_until(30000, strcmp(node_text(target, "CLUSTER SETSLOT 0 NODE %s", id), "OK") == 0);
+}
+
+Test(last_copy_primary, a_replaced_primary_refuses_flushall_after_its_script, VARIANT_TEST)
+{
+    struct cluster *shard = cluster_start(1, 1, "busy-reply-threshold 60000\n");
+    struct node *primary = shard->nodes[0], *replica = shard->nodes[1];
+    wait_until(20000, node_in_sync(replica, primary));
+    struct raw *script = raw_open(node_port(primary));
+    raw_expect(script, "+PONG\r\n", "PING");
+    raw_send_text(
+        script, "EVAL \"redis.call('SET',KEYS[1],1) redis.log(redis.LOG_WARNING,'has written') "
+                "local t=redis.call('TIME')[1]+3 while redis.call('TIME')[1]+0<t do end\" 1 k\r\n");
+    wait_until(20000, node_log_has(primary, "has written"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, cluster_sees(primary, primary, "slave"));
+    cr_expect_neq(strcmp(node_text(primary, "FLUSHALL"), "OK"), 0);
+    raw_close(script);
 }
