@@ -39,7 +39,7 @@ const char *admission_refusal_under(
     if (conditions & CONDITION_FEW_REPLICAS && flags & CMD_WRITE && !replica)
         return "NOREPLICAS Not enough good replicas to write.";
     if (replica && flags & CMD_WRITE && config_is(CONFIG_REPLICA_READ_ONLY))
-        return "READONLY You can't write against a read only replica.";
+        return ADMISSION_READONLY;
     if (conditions & CONDITION_STALE && !(flags & CMD_STALE) &&
         !config_is(CONFIG_REPLICA_SERVE_STALE_DATA))
         return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";

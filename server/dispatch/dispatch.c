@@ -248,8 +248,7 @@ static bool dispatch_is_between_roles(const struct call *call)
  * just before it becomes a replica. */
 static bool dispatch_awaits_demotion(const struct call *call)
 {
-    return __builtin_expect(condition_all() & CONDITION_SLOTS_OUTDATED, 0) && !call->slot &&
-           call_from_client(call) &&
+    return !call->slot && call_from_client(call) &&
            admission_flags(call->session, call->entry->command) & CMD_WRITE &&
            redirect_is_deposed();
 }
@@ -386,6 +385,8 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
         return call->retry ? dispatch_wait_for_script(call) : DISPATCH_DONE;
     }
     const char *error = admission_refusal(session, admission_flags(session, command));
+    if (!error && dispatch_awaits_demotion(call))
+        error = ADMISSION_READONLY;
     if (__builtin_expect(error != NULL, 0))
         return dispatch_is_between_roles(call) ? DISPATCH_RETRY
                                                : dispatch_refuse_or_redirect(call, error);
@@ -399,7 +400,7 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
         call_wait_for(call, &slot_queue_all);
         return dispatch_wait_for_script(call);
     }
-    if (admission_must_wait(call) || dispatch_awaits_demotion(call))
+    if (admission_must_wait(call))
         return DISPATCH_RETRY;
     if (dispatch_only_queues(call)) {
         transaction_add(session, call->entry, call->argv, call->argc);
