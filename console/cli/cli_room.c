@@ -95,15 +95,18 @@ int cli_room_announce(struct cli_room *room, double certain)
 {
     struct cli *cli = room->cli;
     struct error why, refusal = { "" };
-    bool evicts = false, is_unknown = false;
+    bool is_unknown = false;
     int code = cli_room_check_clocks(room);
     if (code != CLI_DONE)
         return code;
+    json_decref(room->confirmed);
+    room->confirmed = json_object();
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         int64_t bytes = 0;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             bytes += cli_room_receiver(&cli->model->slots[slot]) == i ? room->bytes[slot] : 0;
-        evicts |= cli_room_would_evict(room, i, bytes, certain >= 1, &why);
+        if (cli_room_would_evict(room, i, bytes, certain >= 1, &why) && !cli->options.yes)
+            json_object_set_new(room->confirmed, cli->model->nodes[i]->id.text, json_true());
         if (why.text[0] != '\0')
             cli_announce(cli, "%s", why.text);
         struct error least;
@@ -112,8 +115,7 @@ int cli_room_announce(struct cli_room *room, double certain)
             is_unknown = cli->model->nodes[i]->figures_at == 0;
         }
     }
-    room->accepted |= evicts && !cli->options.yes; /* nothing is written without a confirmation */
-    if (refusal.text[0] == '\0' || room->accepted || cli->options.dry_run)
+    if (refusal.text[0] == '\0' || room->accepted || !cli->options.yes || cli->options.dry_run)
         return CLI_DONE;
     return cli_fail(cli, CLI_PROBLEM,
         "nothing was written: %s. %s, add --accept-loss, or omit --yes and "
@@ -179,9 +181,13 @@ static struct cli_room_node *cli_room_at(struct cli_room *room, const struct add
 
 bool cli_room_is_watched(const struct cli_room *room, int node)
 {
-    return room != NULL && !room->accepted &&
-           (node != MODEL_NOBODY ? cli_room_may_be_limited(room->cli->model->nodes[node])
-                                 : cli_room_has_limits(room->cli->model));
+    if (room == NULL || room->accepted)
+        return false;
+    const struct model *model = room->cli->model;
+    if (node == MODEL_NOBODY)
+        return cli_room_has_limits(model);
+    return cli_room_may_be_limited(model->nodes[node]) &&
+           json_object_get(room->confirmed, model->nodes[node]->id.text) == NULL;
 }
 
 /* A node with lower limits for compact encodings converts such a value to a hash table. */
@@ -280,5 +286,6 @@ bool cli_room_report(struct cli_room *room, struct error *why)
 
 void cli_room_free(struct cli_room *room)
 {
+    json_decref(room->confirmed);
     free(room->nodes);
 }

@@ -12,7 +12,8 @@ struct cli_room_node;
 /* All zeroes at first, except for `cli` and `accepted`. */
 struct cli_room {
     struct cli *cli;
-    bool accepted; /* the user accepts evictions */
+    bool accepted;     /* --accept-loss was given */
+    json_t *confirmed; /* owned; its keys are the IDs of the nodes that the prompt warns about */
     /* For the plan; the caller adds them up. */
     int64_t bytes[SLOT_COUNT]; /* memory needed by the keys of each slot */
     bool expiring;             /* some of the keys expire */

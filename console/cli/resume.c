@@ -280,11 +280,11 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
             "command yourself with a node of the intended shard; slotctl resume %u --forget "
             "removes the operation from the list",
             back ? "undone" : "finished", finding_node_name(cli->model, moved).text, entry->number);
-    else if (!back && cli->options.yes && operation_about_forces_running(entry->about, cli->model))
+    else if (!back && cli->options.yes && operation_about_needs_review(entry->about, cli->model))
         code = cli_fail(cli, CLI_PROBLEM,
-            "the shard has a running primary, so a forced failover may no longer be needed, and "
-            "would lose writes. See slotctl check, or omit --yes to review the plan; slotctl "
-            "resume %u --forget removes the operation from the list",
+            "this failover may now lose more than when it was confirmed, or may no longer be "
+            "needed. See slotctl check, or omit --yes to review the plan; slotctl resume %u "
+            "--forget removes the operation from the list",
             entry->number);
     else if (back && !operation_about_can_undo(entry->about, cli->model, &error))
         code = cli_fail(cli, CLI_PROBLEM, "this operation can't be undone: %s", error.text);

@@ -291,6 +291,8 @@ json_t *operation_about_plan(const struct plan *plan)
     }
     if (plan->mode != PLAN_FAILOVER_PLAIN)
         json_object_set_new(about, "is_forced", json_true());
+    if (plan->accepts_loss)
+        json_object_set_new(about, "accepts_loss", json_true());
     json_object_set_new(about, "empties", operation_about_empties(plan));
     json_object_set_new(about, "without_aof", operation_about_without_aof(plan));
     operation_about_add_work(about, plan);

@@ -78,8 +78,8 @@ bool operation_about_can_undo(const json_t *about, const struct model *model, st
 bool operation_about_is_reached(const json_t *about, const struct model *model);
 /* The primary that a failover was to replace, if it is still a primary with slots; otherwise MODEL_NOBODY. */
 int operation_about_find_unreplaced(const json_t *about, const struct model *model);
-/* Whether continuing the operation would replace a running primary without its consent. */
-bool operation_about_forces_running(const json_t *about, const struct model *model);
+/* Whether this is an unfinished failover that accepts a loss, or would be forced on a running primary. */
+bool operation_about_needs_review(const json_t *about, const struct model *model);
 /* Whether the model shows all as it was before the operation. For the change of a directive, that
  * is "before": {directive: {ID: value}}, and the model needs all directives of the nodes. */
 bool operation_about_is_as_before(const json_t *about, const struct model *model);

@@ -268,12 +268,15 @@ int operation_about_find_unreplaced(const json_t *about, const struct model *mod
                                                                             : MODEL_NOBODY;
 }
 
-bool operation_about_forces_running(const json_t *about, const struct model *model)
+bool operation_about_needs_review(const json_t *about, const struct model *model)
 {
     int replica = operation_about_find_in_failover(about, model, "node");
     int primary = replica != MODEL_NOBODY ? plan_primary_of(model, replica) : MODEL_NOBODY;
-    return json_is_true(json_object_get(about, "is_forced")) && primary != MODEL_NOBODY &&
-           primary != replica && model_node_responds(model->nodes[primary]);
+    if (primary == MODEL_NOBODY || primary == replica)
+        return false;
+    return json_is_true(json_object_get(about, "accepts_loss")) ||
+           (json_is_true(json_object_get(about, "is_forced")) &&
+               model_node_responds(model->nodes[primary]));
 }
 
 bool operation_about_is_of(const json_t *about, const struct model *model)

@@ -249,3 +249,23 @@ Test(console_confirmation, a_failover_can_be_cancelled_during_its_checks, CASE_T
         slotctl("-p %d --yes resume 1 --back", node_port(replica)), 0, "%s", slotctl_output);
     cr_expect(node_info_is(replica, "role", "slave"));
 }
+
+Test(console_confirmation, evictions_are_accepted_only_on_the_nodes_that_were_named, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = node_start("%s", ""), *named = cluster->nodes[0],
+                *other = cluster->nodes[1];
+    node_expect(
+        source, "*", "EVAL %s 0", "for i = 1, 200 do redis.call('SETRANGE', i, 50000, 'x') end");
+    node_expect(named, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(named, "used_memory") + 3000000);
+    node_expect(other, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(other, "used_memory") + 40000000);
+    struct terminal *terminal = ask(cluster, scratch_printf("import %s", node_address(source)));
+    for (int i = 0;
+         node_info_number(other, "maxmemory") - node_info_number(other, "used_memory") > 2000000;
+         i++)
+        node_expect(other, "100001", "SETRANGE {a}%d 100000 x", i);
+    confirm(terminal, "stopped, because");
+    cr_expect_eq(node_info_number(other, "evicted_keys"), 0);
+}
