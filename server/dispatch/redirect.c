@@ -119,6 +119,11 @@ bool redirect_is_served(
     if (condition_all() & CONDITION_CLUSTER_DOWN && !redirect->goes_on &&
         !redirect_is_served_when_down(session, reply, redirect))
         return false;
+    /* After a failover, an atomic import may not have been given up yet. That empties the slot. */
+    if (imports && redirect->slot->hidden) {
+        reply_error(reply, "TRYAGAIN An atomic import of this slot has not ended yet");
+        return false;
+    }
     if (redirect->moves_keys && (serving == SLOT_MIGRATING || serving == SLOT_IMPORTING))
         return true;
     /* The key's name in the other database may be at the other node. And the keys move database by

@@ -1176,3 +1176,26 @@ Test(atomic_migration, uses_tls_if_the_cluster_does)
     expect_whole_slot(target);
     node_expect(target, "20000000", "STRLEN {b}2");
 }
+
+/* The replica learns of SETSLOT on the bus, but misses the end of the import in the stream. */
+Test(atomic_migration, an_inherited_import_deletes_no_keys_of_a_later_move, VARIANT_TEST)
+{
+    struct cluster *cluster = start_cluster(2, 1, "");
+    struct node *target = cluster->nodes[1], *replica = cluster->nodes[3];
+    const char *id = node_id(cluster->nodes[0]);
+    struct client *link = client_open(node_port(target));
+    client_expect(
+        link, "OK", "CLUSTER SYNCSLOTS ESTABLISH SOURCE %s NAME %s SLOTSRANGE 3300 3300", id, id);
+    wait_until(LIMIT, strstr(node_text(replica, "INFO commandstats"), "syncslots") != NULL);
+    node_expect(replica, "OK", "CONFIG SET masterauth wrong");
+    node_expect(target, "1", "CLIENT KILL TYPE replica");
+    client_close(link);
+    wait_until(
+        LIMIT, strcmp(node_text(target, "CLUSTER SETSLOT 3300 IMPORTING %s", id), "OK") == 0);
+    wait_until(LIMIT, strstr(node_text(replica, "CLUSTER NODES"), "[3300-<-") != NULL);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    node_expect(replica, "OK", "ASKING");
+    bool is_written = strcmp(node_text(replica, "SET b moved"), "OK") == 0;
+    await_job(replica, "failed");
+    cr_expect_eq(node_integer(replica, "DBSIZE"), is_written);
+}
