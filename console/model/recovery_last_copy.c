@@ -41,8 +41,11 @@ static bool recovery_was_restarted(
         return primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
     bool has_loaded =
         primary->second_offset > 0 && primary->backlog_start == primary->second_offset;
+    bool has_new_history = primary->second_offset <= 0 && primary->offset >= 0 &&
+                           primary->offset < replica->offset / 2;
     return replica->backlog_used == 0 &&
-           (primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
+           (has_new_history ||
+               primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
                (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
 }
 

@@ -733,3 +733,23 @@ Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_
     slotctl("-p %d check --dismiss", target);
     wait_until(30000, slotctl("-p %d -n reshard --to %d --range 3300", target, target) == 0);
 }
+
+Test(loss_reports, a_replica_that_starts_long_after_its_empty_primary_is_the_last_copy, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *shard = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = shard->nodes[0], *replica = shard->nodes[1];
+    cluster_fill(shard, "old", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_kill(primary);
+    node_add_config(primary, "repl-diskless-sync-delay 1000\n");
+    node_restart(primary);
+    wait_until(30000, node_info_number(primary, "uptime_in_seconds") > 4);
+    cluster_fill(shard, "new", 200);
+    node_restart(replica);
+    cr_expect(
+        slotctl_finds(scratch_printf("-p %d", node_port(primary)), "last-copy", "problem", "100"),
+        "%s", slotctl_output);
+}
