@@ -284,8 +284,8 @@ bool persistence_load(bool is_replica, struct error *error)
     return ok;
 }
 
-static _Atomic uint64_t
-    reload_sequence; /* changed by the thread that begins a reload, or ends it */
+/* Changed by the thread that begins a reload, or ends it. */
+static _Atomic uint64_t reload_sequence;
 
 uint64_t persistence_reload_sequence(void)
 {

@@ -215,7 +215,7 @@ void full_sync_tick(void)
 static bool full_sync_load(struct journal *journal, const struct stream_position *position,
     uint64_t generation, struct error *error)
 {
-    /* Those that are waiting for a snapshot have compared their data with the old data. */
+    /* Replicas that are waiting for a snapshot have compared their data with the old data. */
     replicas_close_all("the data is being replaced with the primary's");
     aof_switch_off(NULL);
     journal_backlog_stop(journal);

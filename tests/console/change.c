@@ -603,13 +603,15 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
 /* A redis-server can do nothing else while it waits for the target. The others must not mark it as
  * failed, too. */
 /* A redis-server that was replaced while it hung may still execute a SETSLOT NODE, and then claims
- * that slot with a new epoch. The operation can only be resumed after a repair. */
+ * that slot with a new epoch. Or it keeps a slot that its successor hadn't heard of. The operation
+ * can then only be resumed after a repair. */
 static bool resumes(const char *command, int port, struct node *target, long epoch)
 {
     if (finishes(command))
         return true;
     if (!server_is_slotd() &&
-        node_log_has(target, scratch_printf("New configEpoch set to %ld", epoch + 1)))
+        (slotctl_printed("first run slotctl check") ||
+            node_log_has(target, scratch_printf("New configEpoch set to %ld", epoch + 1))))
         slotctl("-p %d fix --yes", port);
     return false;
 }

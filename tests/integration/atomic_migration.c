@@ -1193,6 +1193,9 @@ Test(atomic_migration, an_inherited_import_deletes_no_keys_of_a_later_move, VARI
     wait_until(
         LIMIT, strcmp(node_text(target, "CLUSTER SETSLOT 3300 IMPORTING %s", id), "OK") == 0);
     wait_until(LIMIT, strstr(node_text(replica, "CLUSTER NODES"), "[3300-<-") != NULL);
+    node_expect(replica, "OK", "READONLY");
+    node_expect(replica, "OK", "ASKING");
+    node_expect(replica, "-TRYAGAIN*", "GET b");
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     node_expect(replica, "OK", "ASKING");
     bool is_written = strcmp(node_text(replica, "SET b moved"), "OK") == 0;

@@ -195,6 +195,7 @@ static void restart_redis_with_few_keys(bool loses_file)
     wait_until(
         20000, strcmp(node_text(primary, "SET new %s", scratch_printf("%01000d", 0)), "OK") == 0);
     node_resume(replica);
+    wait_until(20000, node_info_is(replica, "master_replid", node_info(primary, "master_replid")));
     wait_until(20000, node_in_sync(replica, primary) || node_in_sync(primary, replica));
     cr_expect_eq(node_integer(replica, "DBSIZE"), loses_file ? KEYS : 1, "%s", node_log(replica));
 }
@@ -847,9 +848,9 @@ Test(last_copy_primary, a_replaced_primary_refuses_flushall_after_its_script, VA
     wait_until(20000, node_in_sync(replica, primary));
     struct raw *script = raw_open(node_port(primary));
     raw_expect(script, "+PONG\r\n", "PING");
-    raw_send_text(
-        script, "EVAL \"redis.call('SET',KEYS[1],1) redis.log(redis.LOG_WARNING,'has written') "
-                "local t=redis.call('TIME')[1]+3 while redis.call('TIME')[1]+0<t do end\" 1 k\r\n");
+    raw_send_text(script,
+        "EVAL \"redis.call('SET',KEYS[1],1) redis.log(redis.LOG_WARNING,'has written') "
+        "local t=redis.call('TIME')[1]+3 while redis.call('TIME')[1]+0<t do end\" 1 k\r\n");
     wait_until(20000, node_log_has(primary, "has written"));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, cluster_sees(primary, primary, "slave"));
