@@ -417,7 +417,7 @@ static void export_settle(struct slot_job *job, enum handover_result result)
 {
     bool is_taken = result == HANDOVER_TAKEN;
     slot_job_lock();
-    bool is_open = job->open;
+    bool is_open = job->open, is_abandoned = job->abandoned;
     slot_job_stop_locked(job, result == HANDOVER_KEPT ? "The target did not take the slots"
                                                       : "Slots are no longer owned by myself");
     slot_job_unlock();
@@ -425,7 +425,7 @@ static void export_settle(struct slot_job *job, enum handover_result result)
         !(is_taken ? export_give_up_slots(job) : export_keep_slots(job)))
         return;
     executor_retry_all();
-    if (!is_taken)
+    if (!is_taken || is_abandoned)
         slot_job_report_leftovers(job);
     if (!export_any_import_runs())
         slot_job_ask_bus(export_end_in_bus, &(struct export_question){ job, .result = result });

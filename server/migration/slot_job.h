@@ -58,14 +58,17 @@ struct slot_job {
     struct error reason; /* why it was stopped, or has failed */
     bool cancelled;      /* it was stopped by an operator */
     bool has_thread;
-    bool resumed;       /* this node did not run it from the start */
-    bool open;          /* it is recorded in the data set; written with its slots locked, too */
-    bool complete;      /* an open import: all its keys have arrived */
-    bool unconfirmed;   /* an import has succeeded on the primary, whose claim has not been heard */
-    bool undecided;     /* an import: its thread is finding out whether its keys are needed */
-    uint64_t end_epoch; /* the current epoch when it was first seen as unconfirmed; 0: not yet */
-    int fd;             /* the socket of its thread, which slot_job_stop shuts down; -1: none */
-    struct buffer outbox; /* an import's messages that the session's worker has yet to send */
+    bool resumed;     /* this node did not run it from the start */
+    bool open;        /* it is recorded in the data set; written with its slots locked, too */
+    bool complete;    /* an open import: all its keys have arrived */
+    bool unconfirmed; /* an import has succeeded on the primary, whose claim has not been heard */
+    bool undecided;   /* an import: its thread is finding out whether its keys are needed */
+    bool
+        abandoned; /* it has stayed open under another primary, so later moves may have added keys */
+    struct node_id leader; /* the primary of this shard when the job was first seen open */
+    uint64_t end_epoch;    /* the current epoch when it was first seen as unconfirmed; 0: not yet */
+    int fd;                /* the socket of its thread, which slot_job_stop shuts down; -1: none */
+    struct buffer outbox;  /* an import's messages that the session's worker has yet to send */
 
     /* Of its thread. */
     struct slot_waiter waiter;

@@ -188,7 +188,10 @@ static bool slot_job_delete_once(const struct slot_set *slots)
 
 bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots)
 {
-    for (int round = 0; slot_job_delete_once(slots); round++)
+    slot_job_lock();
+    bool keeps = job->abandoned;
+    slot_job_unlock();
+    for (int round = 0; !keeps && slot_job_delete_once(slots); round++)
         if (round > 0)
             slot_job_sleep(job, CLUSTER_TICK);
     return slot_job_may_act();

@@ -1202,3 +1202,27 @@ Test(atomic_migration, an_inherited_import_deletes_no_keys_of_a_later_move, VARI
     await_job(replica, "failed");
     cr_expect_eq(node_integer(replica, "DBSIZE"), is_written);
 }
+
+Test(atomic_migration, an_import_that_redis_has_left_open_deletes_no_later_keys, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(010, 2, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 20000\n");
+    struct node *target = cluster->nodes[1], *redis = cluster->nodes[3];
+    const char *id = node_id(cluster->nodes[0]);
+    struct client *link = client_open(node_port(target));
+    client_expect(
+        link, "OK", "CLUSTER SYNCSLOTS ESTABLISH SOURCE %s NAME %s SLOTSRANGE 3300 3300", id, id);
+    wait_until(LIMIT, node_in_sync(redis, target));
+    node_expect(redis, "OK", "CLUSTER FAILOVER");
+    wait_until(LIMIT, node_in_sync(target, redis));
+    client_close(link);
+    node_expect(redis, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", id);
+    node_expect(redis, "OK", "ASKING");
+    node_expect(redis, "OK", "SET b moved");
+    long long uptime =
+        node_info_number(target, "uptime_in_seconds"); /* jobs are checked by a timer */
+    wait_until(LIMIT,
+        node_in_sync(target, redis) && node_info_number(target, "uptime_in_seconds") > uptime + 1);
+    node_expect(target, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(LIMIT, node_integer(target, "DBSIZE") == 1);
+}
