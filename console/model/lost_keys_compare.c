@@ -41,15 +41,20 @@ static bool lost_keys_has_answered(const struct model_node *node)
 }
 
 /* A primary that has been running since long before the replica was cut off has lost nothing. In a
- * partition, the replica notices that only after repl-timeout. */
+ * partition, the replica notices that only after repl-timeout. If it has restarted itself, its last
+ * sighting stands in for that time. */
 static bool lost_keys_is_last_copy(const struct model *model, int replica, int primary)
 {
     enum { SLACK_SECONDS = 120 };
     int64_t down_for = model->nodes[replica]->figures.link_down_for;
     const struct model_figures *figures = &model->nodes[primary]->figures;
+    const struct model_last_seen *seen = &model->nodes[replica]->last_seen;
+    bool was_seen_since_start = seen->wall != 0 && seen->slots == 0 &&
+                                strcmp(seen->run_id, model->nodes[replica]->run_id) != 0 &&
+                                (figures->uptime - 1) * 1000 > model->merged_wall - seen->wall;
     return recovery_is_last_copy(model, replica) &&
-           (down_for < 0 || figures->second_offset > 0 ||
-               figures->uptime <= down_for + SLACK_SECONDS);
+           ((down_for < 0 && !was_seen_since_start) || figures->second_offset > 0 ||
+               (down_for >= 0 && figures->uptime <= down_for + SLACK_SECONDS));
 }
 
 /* Redis and Valkey synchronize as soon as they have loaded their data, so the keys that they have so

@@ -41,11 +41,8 @@ static bool recovery_was_restarted(
         return primary->uptime * 1000 <= replica->link_down_for * 1000 + RECOVERY_SLACK_MS;
     bool has_loaded =
         primary->second_offset > 0 && primary->backlog_start == primary->second_offset;
-    bool has_new_history = primary->second_offset <= 0 && primary->offset >= 0 &&
-                           primary->offset < replica->offset / 2;
     return replica->backlog_used == 0 &&
-           (has_new_history ||
-               primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
+           (primary->uptime * 1000 <= replica->uptime * 1000 + RECOVERY_SLACK_MS ||
                (has_loaded && recovery_count_missed_bytes(primary, replica) > 0));
 }
 
@@ -171,8 +168,10 @@ bool recovery_may_have_more(const struct model *model, int replica)
     int64_t missed = recovery_count_missed_bytes(its, own);
     if (strcmp(its->replid2, own->replid) == 0 && missed <= 0)
         return false;
+    bool has_new_history = own->backlog_used == 0 && its->second_offset <= 0 &&
+                           its->loaded_keys == 0 && its->offset < own->offset / 2;
     /* Every full sync replaces a history, so it takes more evidence while one is in progress. */
-    return !model->nodes[replica]->syncs || missed % RECOVERY_PING_BYTES != 0 ||
+    return !model->nodes[replica]->syncs || missed % RECOVERY_PING_BYTES != 0 || has_new_history ||
            recovery_was_restarted(its, own) || own->keys - own->keys / 10 > its->keys;
 }
 

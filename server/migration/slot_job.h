@@ -169,8 +169,8 @@ int64_t slot_job_request_acks(void);
 /* Whether all replicas that are not failing have the journal up to the offset, and the append-only
  * file, too, if there is one. synced: that must be on the disk, unless appendfsync is `no`. */
 bool slot_job_is_safe(int64_t offset, bool synced);
-/* Deletes the keys of those of the slots that this node does not own, and journals that. False: the
- * thread may not act any more. */
+/* Deletes the keys of those of the slots that this node does not own, and journals that. An
+ * abandoned job deletes nothing. False: the thread may not act any more. */
 bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots);
 /* Saves, and tells the replicas, that this node's keys in those slots of the job that it does not
  * own may be outdated. The job's record is closed. */

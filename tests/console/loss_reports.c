@@ -734,7 +734,7 @@ Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_
     wait_until(30000, slotctl("-p %d -n reshard --to %d --range 3300", target, target) == 0);
 }
 
-Test(loss_reports, a_replica_that_starts_long_after_its_empty_primary_is_the_last_copy, CASE_TEST)
+Test(loss_reports, a_replica_that_starts_long_after_its_empty_primary_is_to_be_saved, CASE_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *shard = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
@@ -749,7 +749,6 @@ Test(loss_reports, a_replica_that_starts_long_after_its_empty_primary_is_the_las
     wait_until(30000, node_info_number(primary, "uptime_in_seconds") > 4);
     cluster_fill(shard, "new", 200);
     node_restart(replica);
-    cr_expect(
-        slotctl_finds(scratch_printf("-p %d", node_port(primary)), "last-copy", "problem", "100"),
-        "%s", slotctl_output);
+    slotctl("-p %d check", node_port(primary));
+    cr_expect(slotctl_printed("run SAVE on"), "%s", slotctl_output);
 }
