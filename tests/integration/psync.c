@@ -523,9 +523,8 @@ Test(psync, a_stopping_replica_saves_the_last_writes_of_its_dead_primary)
     wait_until(10000, node_info_number(replica, "slave_read_repl_offset") >=
                           node_info_number(primary, "master_repl_offset"));
     node_kill(primary);
-    cr_assert(raw_wait_closed(admin, 30000));
+    cr_expect_eq(node_wait_exit(replica, 30000), 0);
     raw_close(admin);
-    node_stop(replica);
     node_restart(replica);
     node_expect(replica, "3", "GET a");
 }
