@@ -262,8 +262,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct error error, warning;
     bool may_have_lost_keys = interrupted_may_have_lost_keys(entry, cli->model, &warning);
     int code = CLI_DONE, emptied = operation_about_find_emptied(entry->about, cli->model),
-        moved = operation_about_find_moved(entry->about, lines, cli->model),
-        unreplaced = operation_about_find_unreplaced(entry->about, cli->model);
+        moved = operation_about_find_moved(entry->about, lines, cli->model);
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
@@ -303,8 +302,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     struct operation_file *outer = cli->file;
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;
-    /* The command that undoes a failover names the old primary, and would now replace it. */
-    bool is_undone = back && unreplaced != MODEL_NOBODY;
+    /* If the failover hasn't happened, the command that undoes it would perform one. */
+    bool is_undone = back && operation_about_has_old_primary(entry->about, cli->model);
     code = is_undone ? CLI_DONE : batch_run_lines(cli, lines);
     const char *gone = resume_find_gone(cli->model, entry->about, lines);
     if (code == CLI_USAGE && gone != NULL)

@@ -222,7 +222,7 @@ static bool guard_check_last_copy(const struct model *model, int primary, struct
                recovery_describe_last_copy(model, holder).text);
 }
 
-/* After a move, a replica that is down could no longer take over the slots of its keys. */
+/* After a move, the keys on a replica that is down would be in another shard's slots. */
 static bool guard_check_lost_copies(const struct model *model, int primary, struct error *error)
 {
     const struct model_node *node = model->nodes[primary];

@@ -333,9 +333,9 @@ struct finding_text recovery_describe_alternative(
     const char *format = usual;
     if (recovery_must_not_kill(model->nodes[primary], recovery)) {
         text_print(text.text, sizeof text.text,
-            "don't kill %s if it only hangs or is cut off, because keys may exist only in its "
-            "memory: get it to answer again. If that is impossible, follow the advice of slotctl "
-            "check before you start it or give up its data",
+            "don't kill %s if it is only hung or cut off, because its memory may hold the last "
+            "copy of some keys. Try to make it reachable again. If you can't, see slotctl check "
+            "before you restart it or give up its data",
             name.text);
         return text;
     }
@@ -447,8 +447,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
             "the data of %s, which %s%s",
             finding_node_name(model, primary).text, why,
             recovery_may_run(model, node, "slotd")
-                ? ". If it takes over instead, that node's new keys are "
-                  "replaced, so run slotctl backup first"
+                ? ". If it takes over instead, newer writes to the current primary will be lost, "
+                  "so run slotctl backup first"
                 : "");
     return text;
 }

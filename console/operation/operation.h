@@ -79,7 +79,8 @@ struct operation *operation_start(struct client *client, const struct plan *plan
 void operation_free(struct operation *operation);
 
 /* Ends the operation as OPERATION_CANCELLED, as soon as that leaves a clear state: slots that are
- * moving are finished or rolled back first. A failover that has passed its checks finishes, as does a nearly complete create. */
+ * moving are finished or rolled back first. A failover that has passed its checks finishes, as does
+ * a nearly complete create. */
 void operation_cancel(struct operation *operation);
 /* Pauses a move of slots between two batches of keys, or continues it. Other operations can't
  * pause: no effect. */

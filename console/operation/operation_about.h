@@ -76,9 +76,10 @@ void operation_about_add_arriving(
 bool operation_about_can_undo(const json_t *about, const struct model *model, struct error *why);
 /* Whether the model shows all that the operation was to reach. */
 bool operation_about_is_reached(const json_t *about, const struct model *model);
-/* The primary that a failover was to replace, if it is still a primary with slots; otherwise MODEL_NOBODY. */
-int operation_about_find_unreplaced(const json_t *about, const struct model *model);
-/* Whether this is an unfinished failover that accepts a loss, or would be forced on a running primary. */
+/* Whether this is a failover whose old primary still has slots. */
+bool operation_about_has_old_primary(const json_t *about, const struct model *model);
+/* Whether this is an unfinished failover that accepts a loss, or would be forced on a running
+ * primary. */
 bool operation_about_needs_review(const json_t *about, const struct model *model);
 /* Whether the model shows all as it was before the operation. For the change of a directive, that
  * is "before": {directive: {ID: value}}, and the model needs all directives of the nodes. */

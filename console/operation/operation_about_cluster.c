@@ -261,11 +261,10 @@ static int operation_about_find_in_failover(
                : MODEL_NOBODY;
 }
 
-int operation_about_find_unreplaced(const json_t *about, const struct model *model)
+bool operation_about_has_old_primary(const json_t *about, const struct model *model)
 {
     int primary = operation_about_find_in_failover(about, model, "peer");
-    return primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 ? primary
-                                                                            : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0;
 }
 
 bool operation_about_needs_review(const json_t *about, const struct model *model)

@@ -275,7 +275,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         if (plan->steps[0].peer_empty && accepts_loss && recovery_is_last_copy(model, replica)) {
             plan->steps[0].peer_empty = false;
             plan_note(plan,
-                "with --accept-loss, any keys that %s receives before the takeover are deleted",
+                "with --accept-loss, any keys that %s receives before the takeover will be deleted",
                 plan->nodes[from].name);
         }
         if (recovery_is_last_copy(model, replica) &&

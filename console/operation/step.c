@@ -348,11 +348,12 @@ void step_end_cancelled(struct operation *operation)
 bool step_may_cancel(const struct operation *operation)
 {
     const struct plan *plan = &operation->plan;
+    if (!operation->cancelling || plan->kind != PLAN_REPAIR)
+        return operation->cancelling;
     const struct plan_step *step = step_current(operation),
                            *reset = plan_find_step(plan, PLAN_RESET),
                            *replicate = plan_find_step(plan, PLAN_REPLICATE);
-    return operation->cancelling && !(plan->kind == PLAN_REPAIR && reset != NULL &&
-                                        replicate != NULL && reset < step && step <= replicate);
+    return reset == NULL || replicate == NULL || step <= reset || step > replicate;
 }
 
 /* Ends a cancelled operation where it can end between two steps. */

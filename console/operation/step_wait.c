@@ -181,7 +181,7 @@ static void step_wait_decide(struct operation *operation)
         step_setup_undo(operation);
     } else if (operation->cancelling && waited >= TELL_MS &&
                (operation->plan.kind == PLAN_ADD || operation->plan.kind == PLAN_REPAIR)) {
-        /* Until then, a node that is joining might not be known yet to `resume`. */
+        /* The delay lets a joining node finish its handshake, so that `resume` can find it. */
         step_end_cancelled(operation);
     } else if (waited >= operation->options.wait_ms) {
         step_write_resume(operation, operation->disagreeing == 0 && operation->plan.node_count > 1);

@@ -119,7 +119,7 @@ bool redirect_is_served(
     if (condition_all() & CONDITION_CLUSTER_DOWN && !redirect->goes_on &&
         !redirect_is_served_when_down(session, reply, redirect))
         return false;
-    /* After a failover, an atomic import may not have been given up yet. That empties the slot. */
+    /* After a failover, an atomic import may still be open. Aborting it will empty the slot. */
     if (imports && redirect->slot->hidden) {
         reply_error(reply, "TRYAGAIN An atomic import of this slot has not ended yet");
         return false;

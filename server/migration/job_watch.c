@@ -100,15 +100,15 @@ static void job_watch_confirm(const struct cluster_view *view, struct slot_job *
 }
 
 /* Redis and Valkey don't end all jobs of the primary that they replace. */
-static void job_watch_leader(const struct cluster_view *view, struct slot_job *job)
+static void job_watch_mark_abandoned(const struct cluster_view *view, struct slot_job *job)
 {
     uint16_t primary = view->nodes[view->myself].primary;
     const struct node_id *own_end = job->spec.is_export ? &job->spec.source : &job->spec.target,
-                         *leader =
+                         *current =
                              &view->nodes[primary != CLUSTER_NO_NODE ? primary : view->myself].id;
-    if (!node_id_is_set(&job->leader))
-        job->leader = node_id_is_set(own_end) ? *own_end : *leader;
-    job->abandoned |= primary != CLUSTER_NO_NODE && !node_id_equal(&job->leader, leader);
+    if (!node_id_is_set(&job->primary))
+        job->primary = node_id_is_set(own_end) ? *own_end : *current;
+    job->abandoned |= primary != CLUSTER_NO_NODE && !node_id_equal(&job->primary, current);
 }
 
 static void job_watch_tick(struct executor *executor, unsigned worker, unsigned workers)
@@ -123,7 +123,7 @@ static void job_watch_tick(struct executor *executor, unsigned worker, unsigned 
         if (fault)
             slot_job_stop_locked(job, fault);
         if (job->open)
-            job_watch_leader(view, job);
+            job_watch_mark_abandoned(view, job);
         /* The cluster may be down until this node takes the slots of a complete import. */
         bool may_resume =
             view->ok || (job->complete && !job->spec.is_export) || job_watch_is_orphan(view, job);

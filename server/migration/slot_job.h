@@ -63,12 +63,12 @@ struct slot_job {
     bool complete;    /* an open import: all its keys have arrived */
     bool unconfirmed; /* an import has succeeded on the primary, whose claim has not been heard */
     bool undecided;   /* an import: its thread is finding out whether its keys are needed */
-    bool
-        abandoned; /* it has stayed open under another primary, so later moves may have added keys */
-    struct node_id leader; /* the primary of this shard when the job was first seen open */
-    uint64_t end_epoch;    /* the current epoch when it was first seen as unconfirmed; 0: not yet */
-    int fd;                /* the socket of its thread, which slot_job_stop shuts down; -1: none */
-    struct buffer outbox;  /* an import's messages that the session's worker has yet to send */
+    /* It has stayed open under another primary, so later moves may have added keys. */
+    bool abandoned;
+    struct node_id primary; /* the primary of this shard when the job was first seen open */
+    uint64_t end_epoch;   /* the current epoch when it was first seen as unconfirmed; 0: not yet */
+    int fd;               /* the socket of its thread, which slot_job_stop shuts down; -1: none */
+    struct buffer outbox; /* an import's messages that the session's worker has yet to send */
 
     /* Of its thread. */
     struct slot_waiter waiter;

@@ -121,7 +121,7 @@ static bool primary_stream_has_failed(void)
 
 /* The connection has ended, and a client's script or CLIENT PAUSE may keep the last writes of the
  * primary from being applied. They may never be sent again, so the script is killed, and the pause
- * is ignored. DEBUG RELOAD is waited for. */
+ * is ignored. A running DEBUG RELOAD finishes first. */
 static enum applier_result primary_stream_apply_rest(
     struct primary_stream *stream, enum applier_result result, struct error *error)
 {
@@ -165,9 +165,9 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
             (result == APPLY_PAUSED && input->len > 0 && pause_is_for(PAUSE_RELOAD)))
             primary_link_set_held_up();
         /* More may have arrived during a slow command, or during the load. */
-        bool must_look =
+        bool must_poll =
             result == APPLY_OK && primary_link_is_behind() && clock_monotonic_ms() - read_ms > 1;
-        if (result == APPLY_OK && !has_more && !must_look)
+        if (result == APPLY_OK && !has_more && !must_poll)
             primary_link_set_behind(false);
         if (stream->applier.wants_ack || primary_stream_has_fsynced(stream) ||
             clock_monotonic_ms() >= primary_stream_ack_due(stream))
@@ -183,7 +183,7 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
         }
         int64_t timeout = config_number(CONFIG_REPL_TIMEOUT) * 1000;
         enum primary_input received = primary_stream_receive(stream,
-            must_look ? 0 : primary_stream_receive_timeout(stream, result), &has_more, error);
+            must_poll ? 0 : primary_stream_receive_timeout(stream, result), &has_more, error);
         read_ms = clock_monotonic_ms();
         switch (received) {
         case PRIMARY_BROKEN:

@@ -58,7 +58,7 @@ static bool psync_on_snapshot_begin(void *context, struct error *error)
     struct journal *journal = replicas_journal();
     /* A load may have begun, or failed, while the replica was waiting. */
     if (condition_all() & CONDITION_LOADING || !journal_backlog(journal).active)
-        return error_set(error, "the data of this node is incomplete");
+        return error_set(error, "the data set is not fully loaded");
     struct journal_history history = journal_history(journal);
     replica->offset = journal_offset(journal);
     memcpy(replica->id, history.id, sizeof(replica->id));
