@@ -227,6 +227,9 @@ static bool job_record_begin(struct call *call, const struct slot_job_spec *spec
     bool locked = job_record_lock(call, slots, count);
     if (locked) {
         slot_job_lock();
+        for (struct slot_job *older = slot_job_newest(); older; older = older->next)
+            if (spec->is_export && slot_set_overlaps(&older->spec.slots, &spec->slots))
+                older->unconfirmed = false; /* only the owner exports slots */
         struct slot_job *job = slot_job_add(spec, JOB_ON_PRIMARY);
         job->resumed = true;
         job->complete = complete;
@@ -327,10 +330,19 @@ static void job_record_forget_all(void)
     job_record_end_all(NULL, &all, &BYTES("The data set was replaced"));
 }
 
+/* The files don't say under which primary a job began. */
+static void job_record_abandon_all(void)
+{
+    slot_job_lock();
+    for (struct slot_job *job = slot_job_newest(); job; job = job->next)
+        job->abandoned = job->open;
+    slot_job_unlock();
+}
+
 void job_record_init(void)
 {
     static const struct data_set_migrations functions = { job_record_describe,
-        job_record_read_field, job_record_forget_all };
+        job_record_read_field, job_record_forget_all, job_record_abandon_all };
     if (dispatch_is_cluster())
         data_set_attach_migrations(&functions);
 }

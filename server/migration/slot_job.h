@@ -63,7 +63,7 @@ struct slot_job {
     bool complete;    /* an open import: all its keys have arrived */
     bool unconfirmed; /* an import has succeeded on the primary, whose claim has not been heard */
     bool undecided;   /* an import: its thread is finding out whether its keys are needed */
-    /* It has stayed open under another primary, so later moves may have added keys. */
+    /* It may have stayed open under another primary, so later moves may have added keys. */
     bool abandoned;
     struct node_id primary; /* the primary of this shard when the job was first seen open */
     uint64_t end_epoch;   /* the current epoch when it was first seen as unconfirmed; 0: not yet */

@@ -161,6 +161,8 @@ void data_set_note_start(void)
     if (view && view->nodes[view->myself].slot_count > 0 && data_set_synced_offset() < 0 &&
         !was_emptied)
         data_set_set_provisional(&view->nodes[view->myself].id, node_id_random());
+    if (view && migrations && !(view->nodes[view->myself].flags & NODE_PRIMARY))
+        migrations->start_as_replica();
     current_view_release(view);
 }
 

@@ -15,6 +15,7 @@ struct data_set_migrations {
     struct bytes (*describe)(void); /* for an RDB file; valid until the next call */
     void (*read)(struct bytes name, struct bytes value); /* gets each field of an RDB file */
     void (*forget)(void);                                /* the data set is being emptied */
+    void (*start_as_replica)(void); /* a replica has loaded its files at startup */
 };
 /* Before any other thread runs. `migrations` must live as long as the process. */
 void data_set_attach_migrations(const struct data_set_migrations *migrations);

@@ -1203,7 +1203,7 @@ Test(atomic_migration, an_inherited_import_deletes_no_keys_of_a_later_move, VARI
     cr_expect_eq(node_integer(replica, "DBSIZE"), is_written);
 }
 
-Test(atomic_migration, an_import_that_redis_has_left_open_deletes_no_later_keys, LONG_TEST)
+static void take_over_an_import_that_redis_has_left_open(bool restarts)
 {
     struct cluster *cluster =
         cluster_start_mixed(010, 2, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 20000\n");
@@ -1219,10 +1219,25 @@ Test(atomic_migration, an_import_that_redis_has_left_open_deletes_no_later_keys,
     node_expect(redis, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", id);
     node_expect(redis, "OK", "ASKING");
     node_expect(redis, "OK", "SET b moved");
+    if (restarts) {
+        node_expect(target, "OK", "SAVE");
+        node_kill(target);
+        node_restart(target);
+    }
     long long uptime =
         node_info_number(target, "uptime_in_seconds"); /* jobs are checked by a timer */
     wait_until(LIMIT,
         node_in_sync(target, redis) && node_info_number(target, "uptime_in_seconds") > uptime + 1);
     node_expect(target, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(LIMIT, node_integer(target, "DBSIZE") == 1);
+}
+
+Test(atomic_migration, an_import_that_redis_has_left_open_deletes_no_later_keys, LONG_TEST)
+{
+    take_over_an_import_that_redis_has_left_open(false);
+}
+
+Test(atomic_migration, an_import_left_open_deletes_no_later_keys_after_a_restart, LONG_TEST)
+{
+    take_over_an_import_that_redis_has_left_open(true);
 }
