@@ -304,10 +304,10 @@ void persistence_end_reload(void)
 
 bool persistence_load_rdb(const char *path, struct error *error)
 {
-    rdb_save_cancel("the data is being replaced with the primary's");
     turn_stop_all();
     condition_set(CONDITION_LOADING, true);
     turn_resume_all();
+    rdb_save_cancel("the data is being replaced with the primary's");
     data_set_set_synced_offset(-1);
     data_set_empty();
     bool ok = data_set_read_rdb(path, EXPIRED_KEPT, false, error);

@@ -20,6 +20,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { RETRY_SECONDS = 5 /* after a save that failed */ };
 
@@ -52,8 +53,8 @@ static struct {
     int64_t refusing_since; /* monotonic ms: since when clients can't write; 0: they can */
 } state = { .last_ok = true, .last_seconds = -1 };
 
-/* BGSAVE CANCEL has ended the running save. Written under mutex; the snapshotter reads it. */
-static _Atomic bool abandoned;
+/* Of the running save; shared with the snapshotter. This file changes it only under mutex. */
+static _Atomic enum snapshot_file_stage stage;
 
 static uint64_t rdb_save_count_changes(void)
 {
@@ -89,6 +90,8 @@ void rdb_save_mark_unsaved(void)
 
 bool rdb_save_adopt(const char *path, struct error *error)
 {
+    while (atomic_load(&stage) == SNAPSHOT_FILE_RENAMING) /* a file with the previous data */
+        usleep(1000);
     char *name = config_text(CONFIG_DBFILENAME);
     bool ok = rdb_file_rename(path, name, error);
     free(name);
@@ -187,7 +190,7 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
     pthread_mutex_lock(&mutex);
     state.last_copied = copied;
     state.target = NULL;
-    state.cancelled = atomic_exchange(&abandoned, false) || state.cancelled;
+    state.cancelled |= atomic_exchange(&stage, SNAPSHOT_FILE_WRITING) == SNAPSHOT_FILE_ABANDONED;
     state.last_ok = !error || (state.last_ok && (is_awaited || state.cancelled));
     state.last_cancelled = error && state.cancelled;
     state.failures = error ? state.failures + !state.cancelled : 0;
@@ -235,7 +238,7 @@ static void rdb_save_start(struct save *save)
             .begin = rdb_save_begins,
             .done = rdb_save_done,
             .context = save,
-            .abandoned = &abandoned });
+            .stage = &stage });
     pthread_mutex_lock(&mutex);
     state.started = state.last_try = clock_unix_ms() / 1000;
     state.target = target;
@@ -305,10 +308,11 @@ bool rdb_save_after_flush(rdb_save_done_fn *done, void *context)
 bool rdb_save_cancel_background(void)
 {
     pthread_mutex_lock(&mutex);
-    bool ends = state.saving && !state.is_awaited;
+    enum snapshot_file_stage found = SNAPSHOT_FILE_WRITING;
+    bool ends = state.saving && !state.is_awaited &&
+                (atomic_compare_exchange_strong(&stage, &found, SNAPSHOT_FILE_ABANDONED) ||
+                    found == SNAPSHOT_FILE_ABANDONED);
     bool unschedules = state.save_wanted && !state.wanted_by;
-    if (ends)
-        atomic_store(&abandoned, true);
     if (ends && state.target) /* don't wait for its next write */
         snapshotter_cancel_one(snapshotter, state.target, "the save was cancelled");
     if (unschedules)

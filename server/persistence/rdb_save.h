@@ -39,7 +39,7 @@ bool rdb_save_must_wait(void);
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context);
 /* BGSAVE CANCEL: ends the running save and drops the scheduled one, unless SAVE, FLUSHALL or a
  * shutdown waits for them. The old file stays, and rewrites of the AOF and full syncs continue.
- * False: there is no such save. */
+ * False: there is no such save, or its file is already being renamed. */
 bool rdb_save_cancel_background(void);
 /* Begins a save if a save point is reached, or if writes are refused because the last one has
  * failed. now: Unix time in seconds. is_outdated: the file names the wrong shard, so any save point

@@ -65,12 +65,7 @@ static bool rdb_file_write(void *context, struct bytes data, struct error *error
             return error_set(error, "cannot write %s: %s", file->temporary, strerror(errno));
         data = (struct bytes){ data.data + n, data.len - (size_t)n };
     }
-    if (file->unsynced < SYNC_STEP)
-        return true;
-    file->unsynced = 0;
-    if (fdatasync(file->fd) == 0)
-        return true;
-    return error_set(error, "cannot sync %s: %s", file->temporary, strerror(errno));
+    return file->unsynced < SYNC_STEP || rdb_file_sync(file, error);
 }
 
 struct rdb_sink rdb_file_sink(struct rdb_file *file)
@@ -90,6 +85,13 @@ static bool rdb_file_sync_folder(const struct rdb_file *file, struct error *erro
         close(fd);
     free(copy);
     return ok;
+}
+
+bool rdb_file_sync(struct rdb_file *file, struct error *error)
+{
+    file->unsynced = 0;
+    return fdatasync(file->fd) == 0 ||
+           error_set(error, "cannot sync %s: %s", file->temporary, strerror(errno));
 }
 
 bool rdb_file_commit(struct rdb_file *file, struct error *error)

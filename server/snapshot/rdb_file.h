@@ -20,6 +20,8 @@ struct rdb_file {
 /* Creates the temporary file (mode 0644, as redis-server does). False: nothing was created. */
 bool rdb_file_create(struct rdb_file *file, const char *path, struct error *error);
 struct rdb_sink rdb_file_sink(struct rdb_file *file);
+/* Waits until the data written so far is on disk. */
+bool rdb_file_sync(struct rdb_file *file, struct error *error);
 /* Syncs the file, renames it and syncs the folder. Always frees what the struct holds. On failure
  * the temporary file is removed, and a file that had the name before is unchanged. */
 bool rdb_file_commit(struct rdb_file *file, struct error *error);

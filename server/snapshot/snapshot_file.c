@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "server/snapshot/rdb_file.h"
+#include <stdatomic.h>
 #include <stdlib.h>
 
 struct file_target {
@@ -15,7 +16,7 @@ struct file_target {
 
 static bool snapshot_file_is_wanted(const struct file_target *file, struct error *error)
 {
-    return !file->options.abandoned || !*file->options.abandoned ||
+    return !file->options.stage || *file->options.stage != SNAPSHOT_FILE_ABANDONED ||
            error_set(error, "the save was cancelled");
 }
 
@@ -42,10 +43,24 @@ static bool snapshot_file_write(void *context, struct bytes data, struct error *
            file->sink.write(file->sink.context, data, error);
 }
 
+/* The sync can take seconds, so a cancellation during that time must still count. */
+static bool snapshot_file_begin_rename(struct file_target *file, struct error *error)
+{
+    enum snapshot_file_stage expected = SNAPSHOT_FILE_WRITING;
+    if (!rdb_file_sync(&file->file, error))
+        return false;
+    return (atomic_compare_exchange_strong(
+                file->options.stage, &expected, SNAPSHOT_FILE_RENAMING) &&
+               !*file->target.cancelled) ||
+           error_set(error, "the save was cancelled");
+}
+
 static void snapshot_file_finish(void *context, const struct error *error)
 {
     struct file_target *file = context;
     struct error failure;
+    if (!error && file->options.stage && !snapshot_file_begin_rename(file, &failure))
+        error = &failure;
     if (error) {
         if (file->created)
             rdb_file_abandon(&file->file);

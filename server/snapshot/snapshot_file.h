@@ -4,6 +4,8 @@
 
 #include "server/snapshot/snapshot.h"
 
+enum snapshot_file_stage { SNAPSHOT_FILE_WRITING, SNAPSHOT_FILE_ABANDONED, SNAPSHOT_FILE_RENAMING };
+
 struct snapshot_file_options {
     const char *path; /* copied; the file gets this name when it is complete and synced */
     bool aof_base;
@@ -13,9 +15,10 @@ struct snapshot_file_options {
      * Otherwise no file was written, and an older one is unchanged. */
     void (*done)(void *context, const struct error *error);
     void *context;
-    /* May be NULL. Once any thread has set it, the file is abandoned, and the old one stays. Other
-     * targets of the same snapshot continue. */
-    const _Atomic bool *abandoned;
+    /* May be NULL. Any thread may change WRITING to ABANDONED by compare-and-swap: the old file
+     * then stays, and other targets of the same snapshot continue. The snapshotter sets RENAMING
+     * when the data is on disk. The caller resets it after `done`. */
+    _Atomic enum snapshot_file_stage *stage;
 };
 
 /* To be passed to snapshotter_request. Frees itself after `done`. */
