@@ -33,7 +33,8 @@ static struct {
     char host[REPLICA_IP_MAX]; /* empty: any replica */
     int port;
     bool force;
-    int64_t timeout_ms; /* 0: none */
+    int64_t acked_offset; /* by the target, before the handover; -1: FORCE did not wait for that */
+    int64_t timeout_ms;   /* 0: none */
     int64_t
         paused_at; /* monotonic ms; the timeout begins here, because scripts can delay the pause */
 } failover;
@@ -101,6 +102,23 @@ void failover_refused(const char *reason)
     failover_lead_again();
 }
 
+bool failover_check_target(int64_t offset, struct error *error)
+{
+    pthread_mutex_lock(&mutex);
+    int64_t acked = failover.acked_offset;
+    pthread_mutex_unlock(&mutex);
+    if (offset >= acked)
+        return true;
+    error_set(error,
+        "the target has lost data: it had acknowledged offset %lld, but is now at %lld",
+        (long long)acked, (long long)offset);
+    if (failover_change_state(HANDING_OVER, NONE)) {
+        log_write(LOG_WARNING, "Failover cancelled: %s", error->text);
+        failover_lead_again();
+    }
+    return false;
+}
+
 /* Held by background threads that change the role, so that a thread that runs late changes
  * nothing. */
 static pthread_mutex_t changing_role = PTHREAD_MUTEX_INITIALIZER;
@@ -163,8 +181,11 @@ static void failover_follow_target(void *arg)
     free(target);
 }
 
-static void failover_hand_over(const char *host, int port)
+static void failover_hand_over(const char *host, int port, int64_t acked_offset)
 {
+    pthread_mutex_lock(&mutex);
+    failover.acked_offset = acked_offset;
+    pthread_mutex_unlock(&mutex);
     if (!failover_change_state(WAITING, HANDING_OVER))
         return;
     log_write(LOG_NOTICE, "Making the replica %s:%d the primary", host, port);
@@ -184,12 +205,13 @@ static void failover_wait_for_target(int64_t now)
     bool force = failover.force,
          late = failover.timeout_ms && now - failover.paused_at >= failover.timeout_ms;
     pthread_mutex_unlock(&mutex);
-    if (replicas_find(host, port, replicas_needed_offset(), &target))
-        failover_hand_over(target.ip, target.port);
+    int64_t needed = replicas_needed_offset();
+    if (replicas_find(host, port, needed, &target))
+        failover_hand_over(target.ip, target.port, needed);
     else if (late && force) {
         log_write(
             LOG_WARNING, "Failover target %s:%d: time out exceeded, failing over.", host, port);
-        failover_hand_over(host, port);
+        failover_hand_over(host, port, -1);
     } else if (late)
         failover_cancel("no replica has received all writes within the timeout", NULL);
 }

@@ -15,5 +15,8 @@ const char *failover_state(void); /* the word for INFO */
  * to be. For the thread of primary_link.c; they do nothing if no failover is under way. */
 void failover_succeeded(void);
 void failover_refused(const char *reason);
+/* For the same thread: the target is still a replica, and has this offset. False: it has restarted
+ * with older data, and the failover has been cancelled. */
+bool failover_check_target(int64_t offset, struct error *error);
 
 #endif

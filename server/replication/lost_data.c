@@ -376,6 +376,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
     processes->is_slotd = lost_data_is_slotd(info);
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
+    processes->offset = lost_data_find_number(info, "\nmaster_repl_offset:");
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     processes->asked_ms = lost_data_find_number(info, "\nserver_time_usec:") / 1000;

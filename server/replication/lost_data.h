@@ -39,6 +39,7 @@ struct lost_data_processes {
     bool may_have_json;
     bool is_slotd;           /* the process that was asked last */
     bool is_replica;         /* the process that was asked last has a primary of its own */
+    int64_t offset;          /* its replication offset; valid if is_replica */
     bool has_logged_refusal; /* of INFO */
 };
 

@@ -261,6 +261,9 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
     if (!primary_check_may_sync(link, &question, error) || !primary_check_identity(link, error))
         return END_RETRY;
+    if (link->target.failover && link->processes.is_replica &&
+        !failover_check_target(link->processes.offset, error))
+        return END_RETRY;
     if (link->target.failover)
         primary_link_resume_failover(link);
     struct dual_channel channel;

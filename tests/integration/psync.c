@@ -528,3 +528,20 @@ Test(psync, a_stopping_replica_saves_the_last_writes_of_its_dead_primary)
     node_restart(replica);
     node_expect(replica, "3", "GET a");
 }
+
+Test(psync, failover_is_cancelled_if_the_target_restarts_with_older_data)
+{
+    struct node *primary = start_primary("repl-ping-replica-period 3600\n");
+    struct node *replica = node_start_replica(primary, "%s", "");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_expect(primary, "OK", "SET k 1");
+    node_expect(primary, "1", "WAIT 1 0");
+    node_pause(replica);
+    node_expect(primary, "OK", "FAILOVER");
+    wait_until(10000, node_has_role(primary, "slave"));
+    node_kill(replica);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "1", "GET k");
+}
