@@ -4,8 +4,10 @@
 #include "server/command/debug.h"
 
 #include "server/dispatch/async_reply.h"
+#include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
+#include "server/replication/replication.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
 #include "server/request/pause.h"
@@ -36,8 +38,11 @@ static void debug_reload_load(void *arg)
     struct reload *reload = arg;
     condition_set(CONDITION_LOADING, true);
     executor_retry_all(); /* waiting clients get the error now */
+    uint64_t keys = data_set_count_keys();
     bool ok = reload->aof ? persistence_reload_aof(&reload->error)
                           : persistence_reload_rdb(reload->flush, reload->merge, &reload->error);
+    if (!ok && condition_all() & CONDITION_REPLICA && data_set_count_keys() != keys)
+        replication_note_incomplete();
     condition_set(CONDITION_LOADING, false);
     reload->failed = !ok;
     if (!ok) {

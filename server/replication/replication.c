@@ -38,6 +38,17 @@ static struct journal *journal; /* set by replication_open */
 
 /* ---- Status ---- */
 
+void replication_note_incomplete(void)
+{
+    struct primary_connection connection;
+    data_set_set_synced_offset(-1);
+    rdb_save_note_load(false);
+    journal_backlog_stop(journal);
+    replicas_close_all("this replica needs a full resynchronization");
+    if (primary_socket_describe(&connection))
+        primary_socket_break(connection.peer, true);
+}
+
 /* Provisional data is no substitute for that of another primary, unless that one has lost its
  * own. */
 static bool replication_is_copy_of(const struct node_id *primary, bool has_lost_data)

@@ -40,6 +40,9 @@ bool replication_lead(void);
  * to it that is waiting for a TCP retransmission is replaced, and a pause between two attempts
  * ends. */
 void replication_check_connection(uint64_t primary_offset);
+/* The data of this replica is incomplete: it can't take over or save until it has had a full
+ * resynchronization. Its stream must be paused. Not within a turn. */
+void replication_note_incomplete(void);
 
 /* The state of the connection to the primary. */
 enum replication_state {

@@ -85,3 +85,12 @@ Test(reload, a_failure_leaves_the_append_only_file_as_it_is)
     node_restart(node);
     node_expect(node, "1000", "DBSIZE");
 }
+
+Test(reload, a_replica_synchronizes_again_after_a_failure)
+{
+    struct node *primary = start_filled(""), *replica = start_replica(primary);
+    cr_assert_eq(node_text(replica, "DEBUG RELOAD NOSAVE")[0], '-');
+    wait_until(
+        10000, node_info_number(primary, "sync_full") == 2 && node_in_sync(replica, primary));
+    node_expect(replica, "1000", "DBSIZE");
+}
