@@ -4,6 +4,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "common/words.h"
+#include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/rolling_check.h"
@@ -15,6 +16,7 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
+#include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -235,6 +237,8 @@ static int rolling_do_node(struct rolling *rolling)
      * overwrite the files that still have its keys. */
     if (code == CLI_DONE)
         code = cli_check_losses(cli, begun);
+    else if (!cli_interrupt_has_arrived())
+        model_poll_refresh(cli->model, NULL); /* for rolling_name_rest */
     if (code == CLI_DONE && rolling->done + 1 < rolling->nodes->count)
         rolling_warn_if_not_restarted(cli, node, &before);
     rolling_warn_of_changed_settings(cli, node, &settings);
@@ -295,6 +299,9 @@ static void rolling_name_rest(const struct rolling *rolling)
     if (model->log.loss_count > 0)
         buffer_append_text(&error, "don't continue before you know why keys were lost, and make "
                                    "sure that the command restarts only one node\n");
+    if (model->log.loss_count > 0 || lost_keys_are_in_doubt(model))
+        buffer_append_text(
+            &error, "a primary is missing keys: run slotctl check before you start any node\n");
     buffer_append_text(&error, "to continue with the remaining nodes: ");
     rolling_write_rest(rolling, false, &error);
     cli_fail(rolling->cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
