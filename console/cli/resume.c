@@ -249,7 +249,8 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
         if (!node->replica && is_uncounted && interrupted_find_stranding(model, i) != 0)
             return cli_fail(cli, CLI_PROBLEM,
                 "%s may have the only copy of keys that were moved to it, and slotctl can't count "
-                "them. Recover its shard, or allow CLUSTER COUNTKEYSINSLOT, and then try again",
+                "them. Recover its shard as slotctl check advises, or allow CLUSTER "
+                "COUNTKEYSINSLOT, and then try again",
                 finding_node_name(model, i).text);
     }
     return CLI_DONE;

@@ -129,7 +129,8 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
                !lost ? "is still loading its data. Wait until it has finished"
                : model_node_responds(model->nodes[primary])
                    ? "is cut off. Repair the network first"
-                   : "doesn't answer. Recover the primary first");
+                   : "doesn't answer. Recover the primary first, as slotctl check advises: simply "
+                     "starting it can lose keys");
 }
 
 /* INFO has only the number of function libraries, not their names. */
@@ -155,7 +156,7 @@ static bool guard_check_former_primary(const struct model *model, int index, str
             if (lost[m] == index)
                 return error_set(error,
                     "%s may have the only copy of the keys of %s, which doesn't answer. Recover "
-                    "that shard first",
+                    "that shard first, as slotctl check advises",
                     finding_node_name(model, index).text, finding_node_name(model, i).text);
     }
     return true;

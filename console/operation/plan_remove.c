@@ -37,7 +37,8 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
         if (open_slots_named_target(&model->slots[slot]) == index)
             return error_set(error,
                 "%s doesn't answer, and may have the only copy of keys in slot %u, which was being "
-                "moved to it. Recover it first, or give up these keys with slotctl fix slots-open "
+                "moved to it. Recover it as slotctl check advises, or give up these keys with "
+                "slotctl fix slots-open "
                 "--accept-loss %u",
                 model_node_name(model, index, name, sizeof name), slot, slot);
     int primary = plan_primary_of(model, index); /* a replica has these keys, too */
@@ -48,7 +49,8 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     return operation == 0 ||
            error_set(error,
                "%s doesn't answer, and may have the only copy of keys from an unfinished move. "
-               "Recover it first, or give up these keys with slotctl resume %u --forget",
+               "Recover it as slotctl check advises, or give up these keys with slotctl resume %u "
+               "--forget",
                model_node_name(model, index, name, sizeof name), operation);
 }
 

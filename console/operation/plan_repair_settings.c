@@ -357,8 +357,9 @@ bool plan_repair_setting(const struct repair *repair)
     if (value == NULL || strlen(value) + 1 == sizeof model->nodes[0]->settings.values[0])
         return error_set(repair->error, "set it yourself: slotctl config set %s VALUE", name);
     if (setting == SETTING_NODE_TIMEOUT && model->served < model->covered)
-        return error_set(repair->error, "this directive affects which replicas can be elected: "
-                                        "first recover the primaries that are down");
+        return error_set(repair->error,
+            "this directive affects which replicas can be elected: "
+            "first recover the primaries that are down, as slotctl check advises");
     for (int i = 0; i < (int)model->node_count; i++) {
         const char *own = plan_repair_value(repair, i);
         if (own == NULL || strcmp(own, value) == 0)

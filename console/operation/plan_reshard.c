@@ -89,7 +89,8 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
     if (lost != MODEL_NOBODY && !reshard->request->accepts_loss) {
         return error_set(error,
             "slot %u was being moved to %s, which is down and may have the only copy of some of "
-            "its keys. Recover that node first, or give up these keys with slotctl fix slots-open "
+            "its keys. Recover that node as slotctl check advises, or give up these keys with "
+            "slotctl fix slots-open "
             "--accept-loss %u",
             s, model_node_name(model, lost, name, sizeof name), s);
     }

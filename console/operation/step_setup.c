@@ -272,6 +272,10 @@ static void step_setup_on_forgotten(
         return;
     if (!operation->agreed) {
         step_setup_fail(operation, node, operation->disagreement);
+        snprintf(operation->report.state, sizeof operation->report.state,
+            "a member may still know the node, so don't reuse it yet. If that member is down, wait "
+            "until it is back, and run slotctl remove %s instead of resume",
+            operation->plan.nodes[step_current(operation)->node].id.text);
         return;
     }
     members_mark_removed(&operation->plan.nodes[step_current(operation)->node].id);

@@ -350,7 +350,8 @@ Test(console_hosts, a_replica_with_more_keys_than_its_primary_is_protected, VARI
         strstr(node_text(full, "CONFIG GET masterauth"), "wrong"), "%s", slotctl_output);
     node_pause(primary); /* now the replica has the only copy of all keys */
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(full)), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("Recover the primary first"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("Recover the primary first, as slotctl check advises"), "%s",
+        slotctl_output);
     node_kill(full);
     node_resume(primary);
     slotctl("-p %d check", port);
