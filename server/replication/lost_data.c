@@ -23,7 +23,8 @@
  * if it has no keys at all, and its files do not reach the last write that is here, or if it has
  * clearly fewer keys and they are provisional and of another origin (data_set.h). Provisional
  * data always originates from a primary that restarted empty, so it doesn't matter when this one
- * has started, or whether this node remembers the election.
+ * has started, or whether this node remembers the election. It is also replaced if it has just
+ * restarted from an RDB file that predates its election, and so has only a prefix of this stream.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted. A flush that no replica has received is recorded in the primary's files.
@@ -345,7 +346,12 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
         lack = lost_data_judge_aof(info, question, answer, is_recent);
     else if (answer->loaded == LOADED_RDB)
         lack = lost_data_judge_rdb(info, question, answer, is_recent);
-    return lack == LACK_YES && (question->is_elected || answer->was_flushed) ? LACK_PERHAPS : lack;
+    bool is_prefix = answer->loaded == LOADED_RDB && answer->is_untouched &&
+                     answer->uptime <= LOST_DATA_REPLACED_S && id[0] &&
+                     bytes_is(lost_data_find(info, "\nmaster_replid2:"), id);
+    return lack == LACK_YES && ((question->is_elected && !is_prefix) || answer->was_flushed)
+               ? LACK_PERHAPS
+               : lack;
 }
 
 /* Whether this node loses less by taking the primary's place than by copying its data. After its

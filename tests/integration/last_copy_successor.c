@@ -43,6 +43,23 @@ Test(last_copy_successor, successor_without_its_data_is_replaced_by_a_primary_th
     restart_successor_without_its_data(false);
 }
 
+Test(last_copy_successor, successor_with_a_file_from_before_its_election_is_replaced, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(first, "OK", "SET old v");
+    wait_until(20000, node_in_sync(second, first));
+    node_expect(second, "OK", "SAVE");
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(second, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(second, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(first, "slave"));
+    node_kill(second);
+    node_restart(second);
+    wait_until(20000, node_in_sync(second, first));
+    cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
+}
+
 static void restart_with_empty_disk(struct node *node)
 {
     cr_assert_eq(
