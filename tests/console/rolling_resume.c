@@ -270,3 +270,23 @@ Test(console_rolling_resume, the_plan_names_an_obstacle_to_a_full_sync, CASE_TES
         cr_expect_eq(slotctl_printed("validity-factor is 0"), factor == 0, "%s", slotctl_output);
     }
 }
+
+Test(console_rolling_resume, a_failed_command_does_not_hide_a_loss, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0];
+    const char *flag = scratch_path("flag"), *output = scratch_path("output");
+    cluster_fill(cluster, "k", 900);
+    pid_t pid = slotctl_start(output,
+        scratch_printf(
+            "-p %d --yes rolling sh -c 'touch %s; while test -e %s; do sleep 0.1; done; false'",
+            node_port(primary), flag, flag));
+    wait_until(30000, file_exists(flag));
+    node_kill(cluster->nodes[1]);
+    node_kill(primary);
+    node_restart(primary);
+    unlink(flag);
+    wait_until(60000, waitpid(pid, NULL, WNOHANG) == pid);
+    const char *text = file_read(output, NULL);
+    cr_expect_not_null(strstr(text, "check before you start any node"), "%s", text);
+}
