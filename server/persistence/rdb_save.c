@@ -45,6 +45,7 @@ static struct {
     bool is_awaited;                      /* a caller is waiting for the running save */
     void (*begun)(void *context);         /* to call when its snapshot begins, or NULL */
     void *begun_context;
+    bool follows_flush, next_follows_flush; /* the running save, and the next one */
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
@@ -242,6 +243,8 @@ static void rdb_save_start(struct save *save)
     pthread_mutex_lock(&mutex);
     state.started = state.last_try = clock_unix_ms() / 1000;
     state.target = target;
+    state.follows_flush = state.next_follows_flush;
+    state.next_follows_flush = false;
     pthread_mutex_unlock(&mutex);
     snapshotter_request(snapshotter, target);
     free(path);
@@ -295,14 +298,18 @@ bool rdb_save_must_wait(void)
     return rdb_save_figures().saving || snapshotter_is_running(snapshotter);
 }
 
+/* The save of an earlier flush continues: its client must not get OK while the old file exists. */
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context)
 {
+    bool saves = config_text_is_set(CONFIG_SAVE);
     pthread_mutex_lock(&mutex);
-    state.cancelled = state.target != NULL;
-    if (state.target)
+    if (state.target && !state.follows_flush) {
+        state.cancelled = true;
         snapshotter_cancel_one(snapshotter, state.target, "FLUSHALL has deleted the data");
+    }
+    state.next_follows_flush |= saves;
     pthread_mutex_unlock(&mutex);
-    return config_text_is_set(CONFIG_SAVE) && rdb_save_begin(true, done, context, NULL);
+    return saves && rdb_save_begin(true, done, context, NULL);
 }
 
 bool rdb_save_cancel_background(void)

@@ -2,6 +2,7 @@
 #include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
+#include "tests/support/raw.h"
 #include "tests/support/wait.h"
 #include <sys/stat.h>
 
@@ -45,4 +46,19 @@ Test(slow_save, does_not_replace_the_snapshot_of_a_primary, LONG_TEST)
     node_expect(node, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     wait_until(30000, node_in_sync(node, primary));
     expect_key_in_file(node, "new");
+}
+
+Test(slow_save, of_a_flush_is_not_cancelled_by_the_next_flush, LONG_TEST)
+{
+    struct node *node = start_saving();
+    struct raw *first = raw_open(node_port(node)), *second = raw_open(node_port(node));
+    raw_send_text(first, "FLUSHALL\r\n");
+    wait_until(30000, node_log_has(node, "Background saving error"));
+    raw_send_text(second, "FLUSHALL\r\n");
+    raw_read_reply(first, 60000);
+    node_kill(node);
+    raw_close(first);
+    raw_close(second);
+    node_restart(node);
+    node_expect(node, "0", "DBSIZE");
 }
