@@ -469,8 +469,8 @@ static void aof_writer_wait(struct aof *aof, int64_t now)
 }
 
 /* Whether the writer's thread ends: it has been told to stop, and has written everything or has no
- * time left. */
-static bool aof_writer_is_finished(struct aof *aof, int64_t now)
+ * time left. A disk that is slow, but has accepted the last batch, gets all the time it needs. */
+static bool aof_writer_is_finished(struct aof *aof, int64_t now, bool has_progressed)
 {
     pthread_mutex_lock(&aof->mutex);
     bool stop = aof->stop;
@@ -484,7 +484,7 @@ static bool aof_writer_is_finished(struct aof *aof, int64_t now)
     bool written = journal_reader_offset(writer->reader) >= offset;
     if (written && now >= writer->retry_at && aof_writer_sync(aof))
         return true;
-    if (now < deadline)
+    if (now < deadline || (has_progressed && atomic_load(&aof->error) == 0))
         return false;
     pthread_mutex_lock(&aof->mutex);
     aof->lost_on_stop = true;
@@ -506,9 +506,9 @@ void *aof_writer_run(void *context)
     int64_t now = clock_monotonic_ms();
     aof_writer_enter(aof);
     aof->writer.tick_at = now + TICK_MS;
-    while (!aof_writer_is_finished(aof, now)) {
+    for (bool more = true; !aof_writer_is_finished(aof, now, more);) {
         size_t batch;
-        bool more = aof_writer_step(aof, now, &batch);
+        more = aof_writer_step(aof, now, &batch);
         if (!more)
             aof_writer_wait(aof, now);
         else if (batch < LARGE_BATCH && aof_writer_may_rest(aof, now))
