@@ -2,6 +2,7 @@
  * that they fail when a test says so. In the end, all commands must be in the file, in their order;
  * and until a command is in it, no reply may be sent. */
 #include "common/resp.h"
+#include "server/journal/aof_state.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/small_disk.h"
@@ -161,6 +162,33 @@ Test(aof_writer, stop_fails_if_the_disk_stays_full)
     cr_expect_not_null(strstr(error.text, "No space"), "%s", error.text);
     test_aof_free(&test);
     test_aof_expect(folder, 100);
+}
+
+static void *unblock_writes_when_stopping(void *context)
+{
+    struct aof *aof = context;
+    for (bool stops = false; !stops; usleep(1000)) {
+        pthread_mutex_lock(&aof->mutex);
+        stops = aof->stop;
+        pthread_mutex_unlock(&aof->mutex);
+    }
+    atomic_store(&write_blocked, false);
+    return NULL;
+}
+
+Test(aof_writer, stop_writes_everything_after_a_stall)
+{
+    struct test_aof test = test_aof_start(scratch_folder(), CONFIG_FSYNC_ALWAYS);
+    pthread_t disk;
+    atomic_store(&write_blocked, true);
+    test_aof_append(&test, 100);
+    wait_until(WAIT_MS, atomic_load(&blocked_writes) == 1);
+    test_aof_append(&test, 200);
+    cr_assert_eq(pthread_create(&disk, NULL, unblock_writes_when_stopping, test.aof), 0);
+    cr_expect(aof_stop(test.aof, 0, NULL));
+    pthread_join(disk, NULL);
+    test_aof_free(&test);
+    test_aof_expect(scratch_folder(), 200);
 }
 
 /* Whether the increment ends with a complete line. */
