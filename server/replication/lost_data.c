@@ -320,6 +320,19 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
                lost_data_ends_by(question, history->second_offset - 1));
 }
 
+/* Whether an elected slotd has restarted with only a prefix of this node's stream. A sibling with a
+ * lower offset may have the writes since that election, but would lose the next one. */
+static bool lost_data_predates_election(struct bytes info,
+    const struct lost_data_question *question, const struct lost_data_answer *answer)
+{
+    const char *id = question->have->id;
+    return question->is_elected && !question->outranks_sibling && answer->loaded == LOADED_RDB &&
+           answer->is_untouched && (answer->keys == 0 || answer->uptime <= LOST_DATA_REPLACED_S) &&
+           bytes_is(lost_data_find(info, "\npromotions:"), "0") && id[0] &&
+           bytes_is(lost_data_find(info, "\nmaster_replid2:"), id) &&
+           lost_data_compare(question, lost_data_find_end(info, id)) == LACK_YES;
+}
+
 /* Whether the primary's process has started without data that this node has. */
 static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer)
@@ -329,7 +342,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
     if (is_same)
         return LACK_NO;
-    if (answer->has_other_origin)
+    if (answer->has_other_origin || lost_data_predates_election(info, question, answer))
         return LACK_YES;
     if (!answer->has_restarted || answer->loaded == LOADED_ALL)
         return LACK_NO;
@@ -346,12 +359,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
         lack = lost_data_judge_aof(info, question, answer, is_recent);
     else if (answer->loaded == LOADED_RDB)
         lack = lost_data_judge_rdb(info, question, answer, is_recent);
-    bool is_prefix = answer->loaded == LOADED_RDB && answer->is_untouched &&
-                     answer->uptime <= LOST_DATA_REPLACED_S && id[0] &&
-                     bytes_is(lost_data_find(info, "\nmaster_replid2:"), id);
-    return lack == LACK_YES && ((question->is_elected && !is_prefix) || answer->was_flushed)
-               ? LACK_PERHAPS
-               : lack;
+    return lack == LACK_YES && (question->is_elected || answer->was_flushed) ? LACK_PERHAPS : lack;
 }
 
 /* Whether this node loses less by taking the primary's place than by copying its data. After its

@@ -143,6 +143,7 @@ static void replication_info_add_replication(struct buffer *out)
         replication_info_add_link(out, &target);
     replication_info_add_replicas(out);
     rdb_copy_add_info(out);
+    buffer_printf(out, "promotions:%u\r\n", role_count_promotions());
     buffer_printf(out,
         "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n"
         "master_repl_offset:%lld\r\nsecond_repl_offset:%lld\r\n",

@@ -38,6 +38,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target target; /* written under both, read under either */
 static _Atomic uint64_t generation;  /* the target's; written under mutex */
 
+static atomic_uint promotions;        /* written under mutex */
 static atomic_bool follow_is_pending; /* written by the bus thread */
 static int64_t lead_since_ms;         /* for role_awaits_stream; used by the bus thread */
 
@@ -133,8 +134,10 @@ static bool role_apply_wanted(bool may_wait)
     pthread_mutex_lock(&mutex);
     bool was_replica = target.host[0], will = wanted.host[0];
     role_set_target(&wanted);
-    if (was_replica && !will)
+    if (was_replica && !will) {
+        promotions++;
         journal_history_shift(journal);
+    }
     if (will) {
         persistence_note_replication();
         redirect_set_primary(wanted.host, wanted.port);
@@ -219,6 +222,11 @@ bool role_try_follow(const struct node_id *node, const char *host, int port, enu
     atomic_store(&follow_is_pending, !done);
     lead_since_ms = 0;
     return role_end_stream_unless(done);
+}
+
+unsigned role_count_promotions(void)
+{
+    return promotions;
 }
 
 bool role_follow_is_pending(void)

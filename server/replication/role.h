@@ -41,6 +41,8 @@ bool role_try_lead(void);
 /* Whether the last role_try_follow() has returned false. The node is then still connected to its
  * previous primary, although CLUSTER REPLICATE has been answered. Any thread. */
 bool role_follow_is_pending(void);
+/* How often this process has changed from a replica to a primary. Any thread. */
+unsigned role_count_promotions(void);
 
 /* The current generation; costs one atomic load. It changes only while all turns are stopped: code
  * that has read it within a turn may rely on it until the turn ends. Any thread. */

@@ -60,6 +60,23 @@ Test(last_copy_successor, successor_with_a_file_from_before_its_election_is_repl
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
 }
 
+Test(last_copy_successor, successor_with_an_empty_file_is_replaced_by_a_paused_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(second, "OK", "SAVE");
+    cluster_fill(cluster, "k", KEYS);
+    node_pause(first);
+    node_expect(second, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(second, "master"));
+    node_expect(second, "OK", "CLUSTER SAVECONFIG");
+    node_kill(second);
+    node_restart(second);
+    node_resume(first);
+    wait_until(20000, node_in_sync(second, first));
+    cr_expect_eq(node_integer(second, "DBSIZE"), KEYS);
+}
+
 static void restart_with_empty_disk(struct node *node)
 {
     cr_assert_eq(
