@@ -355,9 +355,12 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
         model->nodes[i]->has_sent_lost_keys = false;
     }
     model->move_loss[0] = '\0';
+    model->saved_loss = (struct model_event){ 0 };
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
         int named = node_id_is_set(&loss->node) ? model_find_id(model, &loss->node) : MODEL_NOBODY;
+        if (loss->severity == MODEL_BAD && loss->wall >= model->saved_loss.wall)
+            model->saved_loss = *loss;
         if (loss->is_of_move)
             memcpy(model->move_loss, loss->text, sizeof model->move_loss);
         for (int n = 0; named != MODEL_NOBODY && n < (int)model->node_count; n++) {
