@@ -134,6 +134,7 @@ struct lost_data_answer {
     /* It has provisional data of another origin, and clearly fewer keys, and this node is not
      * known to have had a stream from this process. */
     bool has_other_origin;
+    bool predates_election; /* see lost_data_predates_election */
 };
 
 /* Whether Redis or Valkey has an append-only file without a base, whose commands are too short to
@@ -342,7 +343,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
     if (is_same)
         return LACK_NO;
-    if (answer->has_other_origin || lost_data_predates_election(info, question, answer))
+    if (answer->has_other_origin || answer->predates_election)
         return LACK_YES;
     if (!answer->has_restarted || answer->loaded == LOADED_ALL)
         return LACK_NO;
@@ -367,7 +368,8 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    if (!processes->followed[0] && !lost_data_is_clearly_less(answer->keys))
+    if (!processes->followed[0] && !answer->predates_election &&
+        !lost_data_is_clearly_less(answer->keys))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
            ((answer->started_empty || answer->has_other_origin) &&
@@ -404,6 +406,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     answer.has_other_origin = (!processes->followed[0] || answer.has_restarted) && origin.len > 0 &&
                               !bytes_is(origin, own_origin.text) &&
                               lost_data_is_clearly_less(answer.keys);
+    answer.predates_election = lost_data_predates_election(info, question, &answer);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");

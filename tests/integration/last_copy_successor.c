@@ -47,10 +47,10 @@ Test(last_copy_successor, successor_with_a_file_from_before_its_election_is_repl
 {
     struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
     struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
-    node_expect(first, "OK", "SET old v");
+    cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(second, first));
     node_expect(second, "OK", "SAVE");
-    cluster_fill(cluster, "k", KEYS);
+    node_expect(first, "OK", "SET new %s", scratch_printf("%02000d", 0));
     node_expect(second, "OK", "ACL SETUSER default -psync -sync");
     node_expect(second, "OK", "CLUSTER FAILOVER");
     wait_until(20000, node_has_role(first, "slave"));
