@@ -62,6 +62,11 @@ void aof_destroy(struct aof *aof)
     free(aof);
 }
 
+bool aof_lock(struct aof *aof, struct error *error)
+{
+    return aof_files_lock(&aof->files, error);
+}
+
 /* Creates a base and an increment where they are missing, and adds them to the manifest. */
 static bool aof_complete_files(struct aof *aof, struct error *error)
 {
@@ -175,6 +180,7 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error)
     char kept[AOF_NAME_MAX + 1];
     pthread_mutex_lock(&aof->files_mutex);
     bool good = aof_files_reopen(&aof->files, &aof->manifest, error) &&
+                aof_files_lock(&aof->files, error) &&
                 aof_files_keep_unread(&aof->files, kept, error) &&
                 aof_files_enter(&aof->files, true, error) &&
                 aof_files_read_once(&aof->files, &aof->manifest, error);

@@ -98,6 +98,9 @@ bool aof_start(struct aof *aof, struct error *error);
  * this process has neither loaded nor written are kept in a renamed directory. Uses the
  * directory that options.dir names now, and creates appenddirname if it is missing. Blocks. */
 bool aof_start_with_rewrite(struct aof *aof, struct error *error);
+/* Keeps other slotd processes on this host from using the files. Call it at startup, before they
+ * are loaded; aof_start_with_rewrite locks them, too. False: another process has the lock. */
+bool aof_lock(struct aof *aof, struct error *error);
 /* Writes and fsyncs what the journal holds, then ends the writer's thread; aborts a rewrite that is
  * running. The files stay loadable. Opens the gate for all waiting replies. Blocks, at most
  * limit_ms longer if the disk fails; false and error if bytes could not be written in that time.

@@ -4,6 +4,7 @@
 #include "server/journal/aof_files.h"
 #include "common/memory.h"
 #include "common/path.h"
+#include "common/slot.h"
 #include "server/sys/clock.h"
 #include <dirent.h>
 #include <errno.h>
@@ -86,6 +87,26 @@ bool aof_files_open(struct aof_files *files, const char *dir, const char *dirnam
         return true;
     aof_files_close(files);
     return false;
+}
+
+/* The files are replaced over time, so the lock is on a byte of the working directory that their
+ * names select. A directory takes only shared locks: each server sets one, and looks for others. */
+bool aof_files_lock(const struct aof_files *files, struct error *error)
+{
+    struct flock own = { .l_type = F_RDLCK,
+        .l_len = 1,
+        .l_start = (off_t)crc16(files->dirname, strlen(files->dirname)) << 16 |
+                   crc16(files->filename, strlen(files->filename)) };
+    struct flock other = own;
+    other.l_type = F_WRLCK;
+    if (fcntl(files->dir_fd, F_OFD_SETLK, &own) != 0 ||
+        fcntl(files->dir_fd, F_OFD_GETLK, &other) != 0 || other.l_type == F_UNLCK)
+        return true;
+    own.l_type = F_UNLCK;
+    fcntl(files->dir_fd, F_OFD_SETLK, &own);
+    return error_set(error,
+        "another slotd is using the append-only file in %s/%s. Give each server its own dir",
+        files->dir, files->dirname);
 }
 
 void aof_files_close(struct aof_files *files)

@@ -21,6 +21,8 @@ struct aof_files {
 
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,
     const char *filename, struct error *error);
+/* See aof_lock. The lock ends when the files are closed or reopened. */
+bool aof_files_lock(const struct aof_files *files, struct error *error);
 void aof_files_close(struct aof_files *files);
 /* Whether `dir` names another directory than dir_fd, and dirname another one than fd (or
  * none). These two only read, so they may run beside other functions while both are open. */

@@ -251,6 +251,8 @@ static void persistence_log_recovery(void)
 bool persistence_load(bool is_replica, struct error *error)
 {
     bool uses_aof = config_is(CONFIG_APPENDONLY), has_aof = false, has_dump = false;
+    if (uses_aof && !aof_lock(aof, error))
+        return false;
     persistence_remove_rests();
     bool ok = !uses_aof || data_set_read_aof(aof, &has_aof, error);
     if (ok && !has_aof)

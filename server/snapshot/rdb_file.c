@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,27 +27,51 @@ static void rdb_file_close(struct rdb_file *file)
     *file = (struct rdb_file){ .fd = -1, .start = -1 };
 }
 
-static char *rdb_file_temporary_name(const char *path)
+static char *rdb_file_temporary_name(const char *path, const char *suffix)
 {
     const char *slash = strrchr(path, '/');
-    int longest =
-        (slash != NULL ? (int)(slash + 1 - path) : 0) + NAME_MAX - (int)strlen(RDB_FILE_SUFFIX);
-    size_t size = strlen(path) + sizeof(RDB_FILE_SUFFIX);
+    int longest = (slash != NULL ? (int)(slash + 1 - path) : 0) + NAME_MAX - (int)strlen(suffix);
+    size_t size = strlen(path) + strlen(suffix) + 1;
     char *name = memory_alloc(size);
-    snprintf(name, size, "%.*s%s", longest, path, RDB_FILE_SUFFIX);
+    snprintf(name, size, "%.*s%s", longest, path, suffix);
     return name;
+}
+
+/* Opens and locks a temporary file. Returns -1 with errno, which is EWOULDBLOCK if another server
+ * in the same directory is writing the file, or has just renamed it. */
+static int rdb_file_open_locked(int at, const char *name, int flags)
+{
+    struct stat opened, named;
+    int fd = openat(at, name, flags | O_CLOEXEC, FILE_MODE);
+    if (fd < 0 ||
+        ((flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) && fstat(fd, &opened) == 0 &&
+            fstatat(at, name, &named, 0) == 0 && opened.st_ino == named.st_ino))
+        return fd;
+    close(fd);
+    errno = EWOULDBLOCK;
+    return -1;
+}
+
+static bool rdb_file_open_temporary(struct rdb_file *file)
+{
+    char suffix[32];
+    file->fd = rdb_file_open_locked(file->start, file->temporary, O_RDWR | O_CREAT);
+    if (file->fd < 0 && errno == EWOULDBLOCK) {
+        snprintf(suffix, sizeof suffix, ".%d" RDB_FILE_SUFFIX, (int)getpid());
+        free(file->temporary);
+        file->temporary = rdb_file_temporary_name(file->path, suffix);
+        file->fd = rdb_file_open_locked(file->start, file->temporary, O_RDWR | O_CREAT);
+    }
+    return file->fd >= 0 && (ftruncate(file->fd, 0) == 0 || errno == EINVAL /* a device */);
 }
 
 bool rdb_file_create(struct rdb_file *file, const char *path, struct error *error)
 {
     *file = (struct rdb_file){ .path = memory_copy_text(path),
-        .temporary = rdb_file_temporary_name(path),
+        .temporary = rdb_file_temporary_name(path, RDB_FILE_SUFFIX),
         .fd = -1,
         .start = open(".", O_PATH | O_CLOEXEC) };
-    if (file->start >= 0)
-        file->fd =
-            openat(file->start, file->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    if (file->fd >= 0)
+    if (file->start >= 0 && rdb_file_open_temporary(file))
         return true;
     error_set(error, "cannot create %s: %s", file->temporary, strerror(errno));
     rdb_file_close(file);
@@ -134,8 +159,12 @@ void rdb_file_abandon(struct rdb_file *file)
 
 void rdb_file_remove_rest(const char *path)
 {
-    char *name = rdb_file_temporary_name(path);
-    unlink(name);
+    char *name = rdb_file_temporary_name(path, RDB_FILE_SUFFIX);
+    int fd = rdb_file_open_locked(AT_FDCWD, name, O_RDWR);
+    if (fd >= 0 || (errno != EWOULDBLOCK && errno != ENOENT))
+        unlink(name);
+    if (fd >= 0)
+        close(fd);
     free(name);
 }
 

@@ -568,3 +568,25 @@ Test(last_copy_files, keys_that_are_not_in_the_rdb_file_reach_a_save_point, CASE
     wait_until(20000, node_in_sync(replica, primary));
     expect_save_point_is_reached(replica, 3);
 }
+
+Test(last_copy_files, a_second_server_does_not_use_the_same_append_only_file)
+{
+    struct node *first = node_start("appendonly yes\n");
+    struct node *second = node_prepare("dir %s\n", node_folder(first));
+    cr_expect_not_null(strstr(node_expect_refusal(second, "--appendonly yes"), "another slotd"));
+    node_launch(second);
+    cr_expect_eq(node_text(second, "CONFIG SET appendonly yes")[0], '-');
+}
+
+Test(last_copy_files, a_second_server_does_not_disturb_a_running_save)
+{
+    struct node *first = node_start("rdb-key-save-delay 100000\n");
+    for (int i = 0; i < KEYS; i++)
+        node_expect(first, "OK", "SET %d v", i);
+    node_text(first, "BGSAVE");
+    wait_until(10000, file_exists(node_path(first, "dump.rdb.part")));
+    node_expect(node_start("dir %s\n", node_folder(first)), "OK", "SAVE");
+    node_expect(first, "OK", "CONFIG SET rdb-key-save-delay 0");
+    wait_until(60000, node_info_number(first, "rdb_bgsave_in_progress") == 0);
+    cr_expect(node_info_is(first, "rdb_last_bgsave_status", "ok"));
+}
