@@ -9,6 +9,7 @@
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/evict.h"
 #include "server/journal/aof.h"
+#include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/origin.h"
 #include "server/persistence/persistence.h"
@@ -43,6 +44,7 @@ void replication_note_incomplete(void)
     struct primary_connection connection;
     data_set_set_synced_offset(-1);
     rdb_save_note_load(false);
+    aof_switch_off(NULL);
     journal_backlog_stop(journal);
     replicas_close_all("this replica needs a full resynchronization");
     if (primary_socket_describe(&connection))
