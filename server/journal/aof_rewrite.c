@@ -393,10 +393,10 @@ bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
     if (atomic_load(&aof->first_rewrite) ||
         atomic_load(&aof->possible_losses) != atomic_load(&aof->repaired_losses))
         return true;
-    if (atomic_load(&aof->fsync_pending)) /* the switch, and so all replies, would wait for it */
-        return false;
     int64_t size = atomic_load(&aof->other_size) + atomic_load(&aof->file_size);
     int64_t base = atomic_load(&aof->base_size);
+    if (atomic_load(&aof->fsync_pending)) /* all replies would wait for it, so tolerate more */
+        size /= 2;
     base = base > 0 ? base : 1;
     return percentage > 0 && size >= min_size && (size - base) * 100 / base >= percentage;
 }
