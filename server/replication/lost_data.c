@@ -225,18 +225,24 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;
 }
 
+/* Whether the primary's RDB file names a position in this node's stream, or in its previous one. */
+static bool lost_data_has_known_position(
+    struct bytes info, const struct lost_data_question *question)
+{
+    const struct journal_history *history = question->history;
+    struct bytes id = lost_data_find(info, "\nmaster_replid2:");
+    return (question->have->id[0] && bytes_is(id, question->have->id)) ||
+           (history->second_offset >= 0 && bytes_is(id, history->second_id) &&
+               lost_data_find_number(info, "\nsecond_repl_offset:") <= history->second_offset);
+}
+
 /* For a primary that has started with an RDB file. */
 static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer, bool is_recent)
 {
-    const struct journal_history *history = question->history;
-    struct bytes id = lost_data_find(info, "\nmaster_replid2:");
     int64_t offset = lost_data_find_number(info, "\nsecond_repl_offset:");
-    bool is_present = question->have->id[0] && bytes_is(id, question->have->id);
-    bool is_past = history->second_offset >= 0 && bytes_is(id, history->second_id) &&
-                   offset <= history->second_offset;
     enum lack lack = lost_data_compare(question, offset - 1);
-    if (is_present || is_past)
+    if (lost_data_has_known_position(info, question))
         return lack;
     /* The offset stands still while a primary has no backlog, so an older file can have this one.
      * slotd records it even in a file without a position. */
@@ -321,17 +327,17 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
                lost_data_ends_by(question, history->second_offset - 1));
 }
 
-/* Whether an elected slotd has restarted with only a prefix of this node's stream. A sibling with a
- * lower offset may have the writes since that election, but would lose the next one. */
+/* Whether an elected slotd has restarted with only a prefix of this node's stream. A sibling
+ * between the two may have the writes since that election, but would lose the next one. */
 static bool lost_data_predates_election(struct bytes info,
     const struct lost_data_question *question, const struct lost_data_answer *answer)
 {
-    const char *id = question->have->id;
-    return question->is_elected && !question->outranks_sibling && answer->loaded == LOADED_RDB &&
-           answer->is_untouched && (answer->keys == 0 || answer->uptime <= LOST_DATA_REPLACED_S) &&
-           bytes_is(lost_data_find(info, "\npromotions:"), "0") && id[0] &&
-           bytes_is(lost_data_find(info, "\nmaster_replid2:"), id) &&
-           lost_data_compare(question, lost_data_find_end(info, id)) == LACK_YES;
+    int64_t end = lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
+    return question->is_elected && bytes_is(lost_data_find(info, "\npromotions:"), "0") &&
+           answer->loaded == LOADED_RDB && answer->is_untouched &&
+           (answer->keys == 0 || answer->uptime <= LOST_DATA_REPLACED_S) &&
+           lost_data_has_known_position(info, question) &&
+           lost_data_compare(question, end) == LACK_YES && question->sibling_offset <= end;
 }
 
 /* Whether the primary's process has started without data that this node has. */

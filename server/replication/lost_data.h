@@ -21,10 +21,11 @@ struct lost_data_question {
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
-    int64_t current_ms;    /* when this node is last known to have had all data, in Unix ms */
-    bool was_loading;      /* the primary was still loading its data a moment ago */
-    bool is_elected;       /* the primary was elected, so it need not have all of this data */
-    bool outranks_sibling; /* another replica of the shard has announced a lower offset */
+    int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
+    bool was_loading;   /* the primary was still loading its data a moment ago */
+    bool is_elected;    /* the primary was elected, so it need not have all of this data */
+    /* The highest offset below this node's that a sibling has announced; 0: there is none. */
+    int64_t sibling_offset;
 };
 
 /* Processes of the primary, by their run_id. */

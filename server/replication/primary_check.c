@@ -191,21 +191,22 @@ bool primary_check_may_sync(
 }
 
 /* A sibling may still be listed under the former primary of the shard. */
-static bool primary_check_outranks_sibling(const struct node_id *primary, int64_t offset)
+static int64_t primary_check_find_sibling_offset(const struct node_id *primary, int64_t below)
 {
     const struct cluster_view *view = current_view_hold();
-    bool found = false;
+    uint64_t highest = 0;
     for (size_t i = 0; view && i < view->node_count; i++) {
         const struct cluster_view_node *node = &view->nodes[i],
                                        *myself = &view->nodes[view->myself];
-        found |= node != myself && !node_id_equal(&node->id, primary) &&
-                 !(node->flags & NODE_FAIL) &&
-                 (node->primary == myself->primary ||
-                     node_id_equal(&node->shard_id, &myself->shard_id)) &&
-                 node->offset < (uint64_t)offset;
+        bool is_sibling =
+            node != myself && !node_id_equal(&node->id, primary) &&
+            (node->primary == myself->primary || node_id_equal(&node->shard_id, &myself->shard_id));
+        if (is_sibling && !(node->flags & NODE_FAIL) && node->offset < (uint64_t)below &&
+            node->offset > highest)
+            highest = node->offset;
     }
     current_view_release(view);
-    return found;
+    return (int64_t)highest;
 }
 
 struct lost_data_question primary_check_make_question(struct primary_link *link,
@@ -226,8 +227,8 @@ struct lost_data_question primary_check_make_question(struct primary_link *link,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_check_current_ms(link),
         .was_loading = link->loading_ms && clock_monotonic_ms() - link->loading_ms < JUST_NOW_MS,
-        .outranks_sibling =
-            primary_check_outranks_sibling(&link->target.node, journal_offset(journal)),
+        .sibling_offset =
+            primary_check_find_sibling_offset(&link->target.node, journal_offset(journal)),
         .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
 }
 

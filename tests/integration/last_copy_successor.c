@@ -60,6 +60,15 @@ Test(last_copy_successor, successor_with_a_file_from_before_its_election_is_repl
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
 }
 
+static void take_over_and_restart(struct node *node)
+{
+    node_expect(node, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(node, "master"));
+    node_expect(node, "OK", "CLUSTER SAVECONFIG");
+    node_kill(node);
+    node_restart(node);
+}
+
 Test(last_copy_successor, successor_with_an_empty_file_is_replaced_by_a_paused_primary, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
@@ -67,14 +76,25 @@ Test(last_copy_successor, successor_with_an_empty_file_is_replaced_by_a_paused_p
     node_expect(second, "OK", "SAVE");
     cluster_fill(cluster, "k", KEYS);
     node_pause(first);
-    node_expect(second, "OK", "CLUSTER FAILOVER TAKEOVER");
-    wait_until(20000, node_has_role(second, "master"));
-    node_expect(second, "OK", "CLUSTER SAVECONFIG");
-    node_kill(second);
-    node_restart(second);
+    take_over_and_restart(second);
     node_resume(first);
     wait_until(20000, node_in_sync(second, first));
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS);
+}
+
+Test(last_copy_successor, successor_with_an_old_file_is_replaced_by_a_restarted_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%ssave 3600 1\n", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(first, "OK", "SET old v");
+    wait_until(20000, node_in_sync(second, first));
+    node_expect(second, "OK", "SAVE");
+    cluster_fill(cluster, "k", KEYS);
+    node_stop(first);
+    take_over_and_restart(second);
+    node_restart(first);
+    wait_until(20000, node_in_sync(second, first));
+    cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
 }
 
 static void restart_with_empty_disk(struct node *node)
