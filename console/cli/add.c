@@ -75,10 +75,14 @@ int add_nodes(struct cli *cli, const struct address *addresses, size_t count, co
 static int add_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct address *addresses = memory_alloc((size_t)arguments->count * sizeof *addresses);
-    int64_t begun = client_wall_clock();
+    struct plan plan;
     int code = cli_read_addresses(cli, arguments, addresses);
     if (code == CLI_DONE)
-        code = add_nodes(cli, addresses, (size_t)arguments->count, arguments->values[ADD_TO]);
+        code = add_plan_nodes(
+            cli, addresses, (size_t)arguments->count, arguments->values[ADD_TO], &plan);
+    int64_t begun = client_wall_clock(); /* the first poll has found any earlier losses */
+    if (code == CLI_DONE)
+        code = cli_plan_run(cli, &plan);
     if (code == CLI_DONE) /* the replicas may have copied a primary that has restarted empty */
         code = cli_check_losses(cli, begun);
     free(addresses);

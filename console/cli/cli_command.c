@@ -230,7 +230,7 @@ int cli_check_losses(struct cli *cli, int64_t since)
     for (unsigned i = 0; i < log->loss_count; i++)
         if (log->losses[i].wall >= since)
             return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", log->losses[i].text);
-    if (cli->model->saved_loss.wall >= since) /* it may be too small for the key counts to show */
+    if (cli->model->saved_loss.wall > since) /* it may be too small for the key counts to show */
         return cli_fail(cli, CLI_PROBLEM, "%s; see slotctl check", cli->model->saved_loss.text);
     if (lost_keys_are_in_doubt(cli->model))
         return cli_fail(cli, CLI_PROBLEM,
