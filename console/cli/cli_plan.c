@@ -15,6 +15,7 @@
 #include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_failover.h"
 #include "console/operation/plan_risks.h"
 #include "console/operation/step_move_others.h"
 #include <event2/event.h>
@@ -366,23 +367,17 @@ static bool cli_plan_confirm_plan(
     return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);
 }
 
-/* A node that crashes just after its election can return as the primary, but with older data. */
-static int cli_plan_check_successor(struct cli *cli, const struct plan *plan)
+static int cli_plan_check_failover(struct cli *cli, const struct plan *plan)
 {
-    const struct plan_step *step = plan_find_step(plan, PLAN_FAILOVER_STEP);
-    if (step == NULL || cli->options.dry_run)
+    struct error error;
+    if (plan_find_step(plan, PLAN_FAILOVER_STEP) == NULL || cli->options.dry_run)
         return CLI_DONE;
-    const struct plan_node *planned = &plan->nodes[step->node];
+    model_poll_refresh_reachable(cli->model);
+    if (plan_failover_check_restarts(plan, cli->model, &error))
+        return CLI_DONE;
     model_poll_refresh(cli->model, NULL);
-    int index = model_find_id(cli->model, &planned->id);
-    const char *run_id = index != MODEL_NOBODY ? cli->model->nodes[index]->run_id : "";
-    if (run_id[0] == '\0' || planned->run_id[0] == '\0' || strcmp(run_id, planned->run_id) == 0)
-        return CLI_DONE;
     cli_remember_losses(cli);
-    return cli_fail(cli, CLI_PROBLEM,
-        "%s was restarted during the failover, so it may have lost keys: run slotctl check before "
-        "you restart or remove any node",
-        planned->name);
+    return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 int cli_plan_run(struct cli *cli, struct plan *plan)
@@ -410,7 +405,7 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
                                                             : CLI_NOT_CONFIRMED;
     free(baseline);
     if (code == CLI_DONE)
-        code = cli_plan_check_successor(cli, plan);
+        code = cli_plan_check_failover(cli, plan);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;
     cli->may_have_lost_keys |= reports_loss;

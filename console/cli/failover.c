@@ -1,6 +1,7 @@
 /* failover: makes a replica the primary of its shard. */
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
+#include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/plan_failover.h"
 
@@ -58,7 +59,7 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     bool has_last_copy = cli->model->nodes[node]->last_seen.is_split;
     code = cli_plan_run(cli, &plan);
     /* After further failovers, nothing would show that the last copy has survived. */
-    if (code == CLI_DONE && has_last_copy)
+    if (code == CLI_DONE && has_last_copy && model_poll_refresh(cli->model, &error))
         last_seen_update(cli->model, false);
     return code;
 }

@@ -195,6 +195,8 @@ static int replace_all_steps(void *context)
         code = cli_check_losses(cli, begun);
     if (code == CLI_DONE)
         code = replace_take_over(replacement);
+    if (code == CLI_DONE)
+        code = cli_check_losses(cli, begun);
     return code == CLI_DONE ? replace_remove(replacement) : code;
 }
 
