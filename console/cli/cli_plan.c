@@ -367,19 +367,6 @@ static bool cli_plan_confirm_plan(
     return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);
 }
 
-static int cli_plan_check_failover(struct cli *cli, const struct plan *plan)
-{
-    struct error error;
-    if (plan_find_step(plan, PLAN_FAILOVER_STEP) == NULL || cli->options.dry_run)
-        return CLI_DONE;
-    model_poll_refresh_reachable(cli->model);
-    if (plan_failover_check_restarts(plan, cli->model, &error))
-        return CLI_DONE;
-    model_poll_refresh(cli->model, NULL);
-    cli_remember_losses(cli);
-    return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-}
-
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
     struct buffer text = { 0 };
@@ -404,8 +391,8 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
                : cli_plan_confirm_plan(cli, baseline, plan) ? cli_plan_operate(cli, plan)
                                                             : CLI_NOT_CONFIRMED;
     free(baseline);
-    if (code == CLI_DONE)
-        code = cli_plan_check_failover(cli, plan);
+    if (code == CLI_PROBLEM && !plan_failover_check_restarts(plan, cli->model, NULL))
+        cli_remember_losses(cli);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;
     cli->may_have_lost_keys |= reports_loss;

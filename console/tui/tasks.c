@@ -10,7 +10,6 @@
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
-#include "console/operation/plan_failover.h"
 #include "console/operation/started.h"
 #include "console/tui/app.h"
 #include "console/tui/marked_slots.h"
@@ -86,13 +85,7 @@ static void tasks_finished(struct tasks *tasks, struct task *task)
         [OPERATION_FAILED] = MODEL_BAD,
         [OPERATION_CANCELLED] = MODEL_NEUTRAL,
     };
-    struct error error;
     task->report = *operation_report(tasks->operation);
-    if (task->report.outcome == OPERATION_SUCCEEDED &&
-        !plan_failover_check_restarts(operation_plan(tasks->operation), tasks->tui->live, &error)) {
-        task->report.outcome = OPERATION_FAILED;
-        snprintf(task->report.text, sizeof task->report.text, "%s", error.text);
-    }
     model_log_add(&tasks->tui->live->log, client_wall_clock(), MODEL_EVENT_OPERATION,
         severities[task->report.outcome], "%s", task->report.text);
     tui_show_message(tasks->tui, severities[task->report.outcome], "%s%s", task->report.text,
