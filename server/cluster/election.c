@@ -88,9 +88,14 @@ static bool election_is_manual(const struct cluster *cluster)
 /* Redis and Valkey don't replace a primary that is up, even if it has lost its data. */
 static bool election_is_sibling(const struct cluster *cluster, const struct cluster_node *node)
 {
-    return node != cluster->myself && node->primary == cluster->myself->primary &&
+    const struct cluster_node *myself = cluster->myself;
+    /* After a start, nodes.conf may list it under a former primary of the shard. */
+    bool may_follow = node->offset_time == 0 && node->primary != NULL &&
+                      node_id_is_set(&node->shard_id) &&
+                      node_id_equal(&node->shard_id, &myself->shard_id);
+    return node != myself && (node->primary == myself->primary || may_follow) &&
            !node_has(node, NODE_NO_FAILOVER) &&
-           (link_get_peer(node) != LINK_PEER_OTHER || node_is_failed(node->primary) ||
+           (link_get_peer(node) != LINK_PEER_OTHER || node_is_failed(myself->primary) ||
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 

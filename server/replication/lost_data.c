@@ -327,8 +327,8 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
                lost_data_ends_by(question, history->second_offset - 1));
 }
 
-/* Whether an elected slotd has restarted with only a prefix of this node's stream. A sibling
- * between the two may have the writes since that election, but would lose the next one. */
+/* Whether an elected slotd has restarted with only a prefix of this node's stream. A sibling that
+ * has more than that prefix may have the writes since the election, and must not be outvoted. */
 static bool lost_data_predates_election(struct bytes info,
     const struct lost_data_question *question, const struct lost_data_answer *answer)
 {

@@ -24,7 +24,8 @@ struct lost_data_question {
     int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
     bool was_loading;   /* the primary was still loading its data a moment ago */
     bool is_elected;    /* the primary was elected, so it need not have all of this data */
-    /* The highest offset below this node's that a sibling has announced; 0: there is none. */
+    /* The highest offset of a sibling that would lose an election against this node. 0: there is
+     * none; INT64_MAX: a replica has announced no offset, as while it starts. */
     int64_t sibling_offset;
 };
 

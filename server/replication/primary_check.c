@@ -201,8 +201,13 @@ static int64_t primary_check_find_sibling_offset(const struct node_id *primary, 
         bool is_sibling =
             node != myself && !node_id_equal(&node->id, primary) &&
             (node->primary == myself->primary || node_id_equal(&node->shard_id, &myself->shard_id));
-        if (is_sibling && !(node->flags & NODE_FAIL) && node->offset < (uint64_t)below &&
-            node->offset > highest)
+        if (!is_sibling || node->flags & NODE_FAIL)
+            continue;
+        if (node->offset == 0 && !(node->flags & NODE_PRIMARY))
+            highest = INT64_MAX;
+        bool loses = node->offset < (uint64_t)below ||
+                     (node->offset > (uint64_t)below && node->flags & NODE_NO_FAILOVER);
+        if (loses && node->offset > highest)
             highest = node->offset;
     }
     current_view_release(view);

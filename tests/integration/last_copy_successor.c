@@ -97,6 +97,28 @@ Test(last_copy_successor, successor_with_an_old_file_is_replaced_by_a_restarted_
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
 }
 
+Test(last_copy_successor, former_primary_leaves_the_takeover_to_a_late_sibling, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%ssave 3600 1\n", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1], *late = cluster->nodes[2];
+    node_expect(first, "OK", "SET old v");
+    wait_until(20000, node_in_sync(second, first));
+    node_expect(second, "OK", "SAVE");
+    cluster_fill(cluster, "k", KEYS);
+    node_stop(first);
+    node_expect(second, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, strcmp(node_text(second, "SET new v"), "OK") == 0);
+    wait_until(20000, node_in_sync(late, second));
+    node_pause(late);
+    node_kill(second);
+    node_restart(second);
+    node_restart(first);
+    wait_until(20000, node_in_sync(first, second));
+    node_resume(late);
+    wait_until(20000, node_in_sync(second, late));
+    cr_expect_eq(node_integer(late, "DBSIZE"), KEYS + 2);
+}
+
 static void restart_with_empty_disk(struct node *node)
 {
     cr_assert_eq(

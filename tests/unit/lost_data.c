@@ -100,6 +100,19 @@ Test(lost_data, elected_primary_without_keys_stays_if_its_file_is_ahead)
     cr_expect_eq(judge(AOF "5041"), LOST_DATA_LATE);
 }
 
+Test(lost_data, elected_primary_with_an_older_file_stays_if_a_sibling_may_have_more)
+{
+#define OLDER                                                                                      \
+    "loaded_from:rdb\r\ndb0:keys=1\r\nmaster_replid2:" STREAM "\r\nsecond_repl_offset:101\r\n"
+    question.is_elected = true;
+    question.sibling_offset = 100;
+    cr_expect_eq(judge(OLDER "promotions:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(OLDER "promotions:1"), LOST_DATA_LATE);
+    cr_expect_eq(judge(OLDER "promotions:0\r\nchanges_since_load:1"), LOST_DATA_LATE);
+    question.sibling_offset = 101;
+    cr_expect_eq(judge(OLDER "promotions:0"), LOST_DATA_LATE);
+}
+
 #define PROVISIONAL "loaded_from:primary\r\nprovisional_origin:" OTHER "\r\n"
 
 /* The primary has been running for longer than this node's files are old. After its own restart,
