@@ -680,7 +680,8 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     keys->rerouted = again.rerouted;
     keys->may_have_old_values |= again.existing.count > 0;
     if (again.written > 0 || again.existing.count > 0)
-        cli_print(keys->cli, "a primary was restarted, replaced or emptied in the meantime\n");
+        cli_print(keys->cli, "a primary was restarted, replaced or emptied in the meantime; "
+                             "slotctl check shows whether it has lost other keys\n");
     if (keys->is_sole_writer) /* these include deletions, and new changes */
         keys->written += again.written;
     else if (again.written > 0)

@@ -15,7 +15,6 @@
 #include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
-#include "console/operation/plan_failover.h"
 #include "console/operation/plan_risks.h"
 #include "console/operation/step_move_others.h"
 #include <event2/event.h>
@@ -233,6 +232,8 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
     struct model *model = cli->model;
     struct error ignored;
     char known[sizeof model->move_loss];
+    if (code != CLI_DONE && plan->kind == PLAN_FAILOVER && !cli_interrupt_has_arrived())
+        cli_remember_losses(cli);
     if ((plan_find_step(plan, PLAN_MOVE) == NULL && plan_find_step(plan, PLAN_CLAIM) == NULL) ||
         !model_poll_refresh(model, &ignored))
         return code;
@@ -391,8 +392,6 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
                : cli_plan_confirm_plan(cli, baseline, plan) ? cli_plan_operate(cli, plan)
                                                             : CLI_NOT_CONFIRMED;
     free(baseline);
-    if (code == CLI_PROBLEM && !plan_failover_check_restarts(plan, cli->model, NULL))
-        cli_remember_losses(cli);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;
     cli->may_have_lost_keys |= reports_loss;

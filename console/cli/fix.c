@@ -4,6 +4,7 @@
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_plan.h"
 #include "console/model/format.h"
+#include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 
 enum {
@@ -432,7 +433,9 @@ static void fix_print_end(const struct fix *fix)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
             : fix->lost ? "the repairs are done, but keys may have been lost: see above"
-                        : "everything is repaired");
+            : lost_keys_are_in_doubt(fix->cli->model)
+                ? "the repairs are done, but a primary is missing keys: run slotctl check"
+                : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",
             fix->lost ? ", but keys may have been lost: see above"

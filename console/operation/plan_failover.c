@@ -388,26 +388,3 @@ static void plan_failover_write_command(const struct plan *plan, struct buffer *
 
 const struct plan_texts plan_failover_texts = { "failover", plan_failover_write_summary,
     plan_failover_write_command };
-
-static bool plan_failover_check_process(
-    const struct plan_node *planned, const struct model *model, struct error *error)
-{
-    int index = model_find_id(model, &planned->id);
-    const char *run_id = index != MODEL_NOBODY ? model->nodes[index]->run_id : "";
-    return run_id[0] == '\0' || planned->run_id[0] == '\0' ||
-           strcmp(run_id, planned->run_id) == 0 ||
-           error_set(error,
-               "%s was restarted during the failover, so keys may have been lost: run slotctl "
-               "check before you restart or remove any node",
-               planned->name);
-}
-
-bool plan_failover_check_restarts(
-    const struct plan *plan, const struct model *model, struct error *error)
-{
-    const struct plan_step *step = plan_find_step(plan, PLAN_FAILOVER_STEP);
-    return step == NULL ||
-           (plan_failover_check_process(&plan->nodes[step->node], model, error) &&
-               (plan->mode != PLAN_FAILOVER_PLAIN ||
-                   plan_failover_check_process(&plan->nodes[step->peer], model, error)));
-}

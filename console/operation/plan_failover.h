@@ -27,9 +27,4 @@ void plan_failover_note_followers(
 /* Continues the warning that a primary may exit. */
 extern const char plan_failover_restart_risk[];
 
-/* After a plan has run. False: its failover may have lost keys, because the winner, or a primary
- * that was to hand over all its writes, has been restarted since the plan was made. */
-bool plan_failover_check_restarts(
-    const struct plan *plan, const struct model *model, struct error *error);
-
 #endif

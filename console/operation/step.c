@@ -9,13 +9,11 @@
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
-#include "console/model/poll.h"
 #include "console/operation/operation_file.h"
-#include "console/operation/plan_failover.h"
 #include <event2/event.h>
 #include <stdlib.h>
 
-enum { PROGRESS_MS = 50, SAMPLE_MS = 500, LOOK_MS = 5 };
+enum { PROGRESS_MS = 50, SAMPLE_MS = 500 };
 
 static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation) = {
     [PLAN_ADD_SLOTS] = step_setup,
@@ -304,7 +302,7 @@ void step_held_up(struct operation *operation, int64_t since)
     operation->held_up = ms > operation->held_up ? ms : operation->held_up;
 }
 
-static void step_end_succeeded(struct operation *operation)
+void step_end_succeeded(struct operation *operation)
 {
     struct format age, held_up, keys;
     char noticed[FORMAT_MAX + 30] = "", lost[FORMAT_MAX + 50] = "";
@@ -339,36 +337,6 @@ static void step_end_succeeded(struct operation *operation)
                                       : "");
         buffer_free(&summary);
     }
-}
-
-/* A node that has just restarted may still count as lost. */
-static void step_await_last_poll(struct operation *operation)
-{
-    const struct plan *plan = &operation->plan;
-    const struct plan_step *step = plan_find_step(plan, PLAN_FAILOVER_STEP);
-    int peer = plan->mode == PLAN_FAILOVER_PLAIN ? step->peer : PLAN_NO_NODE;
-    int64_t since = operation->guard.asked_at;
-    uint64_t rounds = operation->guard.rounds;
-    struct error error;
-    if (!step_has_polled(operation, since, rounds, step_node_index(operation, step->node)) ||
-        !step_has_polled(operation, since, rounds, step_node_index(operation, peer)))
-        step_later(operation, LOOK_MS, step_await_last_poll);
-    else if (plan_failover_check_restarts(plan, operation->options.model, &error))
-        step_end_succeeded(operation);
-    else
-        step_end(operation, OPERATION_FAILED, "%s", error.text);
-}
-
-/* All steps are done. After a failover, one more poll shows whether a node has restarted. */
-static void step_finish(struct operation *operation)
-{
-    if (plan_find_step(&operation->plan, PLAN_FAILOVER_STEP) == NULL) {
-        step_end_succeeded(operation);
-        return;
-    }
-    operation->guard.asked_at = client_now();
-    operation->guard.rounds = model_poll_request_round(operation->options.model);
-    step_later(operation, LOOK_MS, step_await_last_poll);
 }
 
 void step_end_cancelled(struct operation *operation)

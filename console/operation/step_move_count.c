@@ -153,7 +153,8 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     struct error text;
     enum move_verdict verdict = move_record_judge(&count->record, shortfall, &text);
     /* A replica or a new owner may have the keys; the recount looks there. */
-    bool is_settled = !count->is_given_up && !shortfall->has_restarted && !shortfall->is_disowned;
+    bool is_settled = !count->is_given_up && count->now[MOVE_TARGET].run_id[0] != '\0' &&
+                      !shortfall->has_restarted && !shortfall->is_disowned;
     /* A failure because of evictions replaces this text in the result. */
     if (verdict == MOVE_EXPLAINED ||
         (verdict != MOVE_COMPLETE && shortfall->evicted[MOVE_TARGET] > 0))

@@ -290,34 +290,3 @@ Test(console_rolling_resume, a_failed_command_does_not_hide_a_loss, CASE_TEST)
     const char *text = file_read(output, NULL);
     cr_expect_not_null(strstr(text, "check before you start any node"), "%s", text);
 }
-
-/* A node that ignores the bus delays the end of the failover. */
-static void restart_during_failover(int node)
-{
-    struct cluster *cluster =
-        cluster_start(2, 1, "cluster-node-timeout 60000\nenable-debug-command yes\n");
-    struct node *winner = cluster->nodes[2], *deaf = cluster->nodes[3];
-    const char *output = scratch_path("output");
-    int status;
-    node_expect(deaf, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
-    pid_t pid = slotctl_start(output,
-        scratch_printf("-p %d --yes failover %d", cluster_first_port(cluster), node_port(winner)));
-    wait_until(30000, node_in_sync(cluster->nodes[0], winner));
-    node_stop(cluster->nodes[node]);
-    node_restart(cluster->nodes[node]);
-    node_stop(deaf);
-    node_restart(deaf);
-    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
-    const char *text = file_read(output, NULL);
-    cr_expect(status != 0 && strstr(text, "run slotctl check") != NULL, "%s", text);
-}
-
-Test(console_rolling_resume, a_failover_fails_if_its_winner_is_restarted, CASE_TEST)
-{
-    restart_during_failover(2);
-}
-
-Test(console_rolling_resume, a_failover_fails_if_the_old_primary_is_restarted, CASE_TEST)
-{
-    restart_during_failover(0);
-}

@@ -1,0 +1,73 @@
+/* A node may crash after the last request of its step, and return with older data or not at all. So
+ * an operation that has moved keys or promoted a replica polls the nodes once more before it reports
+ * success. */
+#include "console/client/client.h"
+#include "console/model/model.h"
+#include "console/model/poll.h"
+#include "console/operation/step.h"
+
+enum { LOOK_MS = 5 };
+
+/* What has happened to a node of the plan; NULL: nothing. */
+static const char *step_finish_find_restart(const struct operation *operation, int planned)
+{
+    const struct model_node *node = step_node_in_model(operation, planned);
+    return node != NULL &&
+                   plan_node_has_restarted(&operation->plan.nodes[planned], bytes_of(node->run_id))
+               ? "has been restarted"
+               : NULL;
+}
+
+/* The same for the node that receives slots in this step. A target that has been replaced had
+ * waited for its replicas. */
+static const char *step_finish_find_fault(
+    const struct operation *operation, const struct plan_step *step)
+{
+    if (step->kind != PLAN_MOVE && step->kind != PLAN_FAILOVER_STEP)
+        return NULL;
+    const struct model_node *node = step_node_in_model(operation, step->node);
+    if (node == NULL || (step->kind == PLAN_MOVE &&
+                            (node->replica || !plan_moves_keys_of(&operation->plan, step->node) ||
+                                node->slot_count == 0)))
+        return NULL;
+    return model_node_is_lost(node) ? "has stopped answering"
+                                    : step_finish_find_restart(operation, step->node);
+}
+
+static void step_finish_decide(struct operation *operation)
+{
+    const struct plan *plan = &operation->plan;
+    const struct plan_step *failover = plan_find_step(plan, PLAN_FAILOVER_STEP);
+    /* A primary that was to hand over all its writes. After a restart, it may still count as lost. */
+    int node =
+        failover != NULL && plan->mode == PLAN_FAILOVER_PLAIN ? failover->peer : PLAN_NO_NODE;
+    if (!step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds,
+            step_node_index(operation, node))) {
+        step_later(operation, LOOK_MS, step_finish_decide);
+        return;
+    }
+    const char *fault = step_finish_find_restart(operation, node);
+    for (size_t i = 0; i < plan->step_count && fault == NULL; i++) {
+        node = plan->steps[i].node;
+        fault = step_finish_find_fault(operation, &plan->steps[i]);
+    }
+    if (fault == NULL)
+        step_end_succeeded(operation);
+    else
+        step_end(operation, OPERATION_FAILED,
+            "all steps are done, but %s %s, so keys may have been lost: run slotctl check before "
+            "you start, stop or remove any node",
+            step_node_name(operation, node), fault);
+}
+
+void step_finish(struct operation *operation)
+{
+    if (plan_find_step(&operation->plan, PLAN_FAILOVER_STEP) == NULL &&
+        plan_find_step(&operation->plan, PLAN_MOVE) == NULL) {
+        step_end_succeeded(operation);
+        return;
+    }
+    operation->guard.asked_at = client_now();
+    operation->guard.rounds = model_poll_request_round(operation->options.model);
+    step_later(operation, LOOK_MS, step_finish_decide);
+}

@@ -1,0 +1,57 @@
+/* An operation doesn't report success if a node fails after its own step. */
+#include "tests/support/choice.h"
+#include "tests/support/cluster.h"
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <sys/wait.h>
+
+TestSuite(console_late_faults, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
+
+/* A node that ignores the bus delays the end of the failover. */
+static void restart_during_failover(int node)
+{
+    struct cluster *cluster =
+        cluster_start(2, 1, "cluster-node-timeout 60000\nenable-debug-command yes\n");
+    struct node *winner = cluster->nodes[2], *deaf = cluster->nodes[3];
+    const char *output = scratch_path("output");
+    int status;
+    node_expect(deaf, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes failover %d", cluster_first_port(cluster), node_port(winner)));
+    wait_until(30000, node_in_sync(cluster->nodes[0], winner));
+    node_stop(cluster->nodes[node]);
+    node_restart(cluster->nodes[node]);
+    node_stop(deaf);
+    node_restart(deaf);
+    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
+    const char *text = file_read(output, NULL);
+    cr_expect(status != 0 && strstr(text, "run slotctl check") != NULL, "%s", text);
+}
+
+Test(console_late_faults, a_failover_fails_if_its_winner_is_restarted, CASE_TEST)
+{
+    restart_during_failover(2);
+}
+
+Test(console_late_faults, a_failover_fails_if_the_old_primary_is_restarted, CASE_TEST)
+{
+    restart_during_failover(0);
+}
+
+Test(console_late_faults, a_move_fails_if_an_earlier_target_has_died, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 0, "cluster-node-timeout 60000\ncluster-require-full-coverage no\n");
+    const char *output = scratch_path("output");
+    int status, port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", 3000);
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes --rate 20 rebalance --weight %d=0.8", port, port));
+    int64_t keys = node_integer(cluster->nodes[2], "DBSIZE");
+    wait_until(60000, node_integer(cluster->nodes[2], "DBSIZE") > keys);
+    node_kill(cluster->nodes[1]);
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect_neq(status, 0, "%s", file_read(output, NULL));
+}
