@@ -67,6 +67,7 @@ enum {
     FAST_DELAY = 50,
     FAST_RANDOM = 50,
     SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
+    TARGET_DELAY = 300,  /* for the target of a slot migration */
     REQUEST_AGAIN = 500,
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
@@ -468,6 +469,25 @@ static void election_win(struct cluster *cluster)
     lease_elected(cluster, cluster->election.start_time + VOTE_EXCLUSIVE_MS);
 }
 
+/* A Redis or Valkey target deletes the keys of a slot that it has just taken, if the winner still
+ * claims that slot. Its answer shows such slots, and its later claims outrank this election. Pings
+ * the targets that have neither voted nor answered, and returns whether to wait for one. */
+static bool election_awaits_targets(struct cluster *cluster)
+{
+    const struct election *election = &cluster->election;
+    bool waits = false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (!epoch_is_foreign_target(cluster, node) || !link_is_up(node) ||
+            node->vote_epoch == election->epoch || node->answered > election->start_time)
+            continue;
+        waits = true;
+        if (node->ping_sent == 0)
+            outgoing_ping(cluster, node->link, MESSAGE_PING);
+    }
+    return waits && cluster->now - election->start_time < TARGET_DELAY;
+}
+
 static void election_continue(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -475,7 +495,7 @@ static void election_continue(
     bool must_force = replication->primary_lost_data && !election->forced;
     if (epoch_highest_claim(cluster) >= election->epoch)
         election_begin(cluster);
-    else if (election->votes >= health_get_majority(cluster))
+    else if (election->votes >= health_get_majority(cluster) && !election_awaits_targets(cluster))
         election_win(cluster);
     else if (must_force || cluster->now - election->last_request >= REQUEST_AGAIN)
         election_request_votes(cluster);

@@ -171,7 +171,7 @@ bool epoch_bump(struct cluster *cluster)
 
 /* --- while slots move to Redis or Valkey --- */
 
-static bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
+bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
 {
     return !node->is_slotd && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
            (node->migrating_count > 0 ||

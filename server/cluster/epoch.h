@@ -46,4 +46,7 @@ void epoch_resolve_collision(
 void epoch_resolve_tie(
     struct cluster *cluster, const struct cluster_node *node, const struct message *message);
 
+/* Whether the node runs Redis or Valkey, is reachable, and may be taking slots from this shard. */
+bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node);
+
 #endif

@@ -328,3 +328,26 @@ Test(cluster_state_manual, a_primary_that_fails_back_just_after_its_start_sends_
     cr_expect_not(sim_cluster(sim, 0)->health.delays_syncs);
     sim_free(sim);
 }
+
+Test(cluster_state_manual, the_winner_waits_briefly_for_a_redis_target)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .nodes = 6,
+        .primaries = 3,
+        .seed = 18,
+        .node_timeout = SIM_TIMEOUT,
+        .delay_max = 5,
+        .redis = 1 << 1 });
+    struct error error = { "" };
+    unsigned replica = 3;
+    sim_form(sim);
+    cr_assert(sim_set_slot(sim, 1, 0, CLUSTER_SETSLOT_IMPORTING, 0, &error));
+    cr_assert(sim_set_slot(sim, 0, 0, CLUSTER_SETSLOT_MIGRATING, 1, &error));
+    sim_run(sim, 100);
+    sim_pause(sim, 1);
+    fail_over(sim, replica, CLUSTER_FAILOVER_PLAIN);
+    sim_run(sim, 200);
+    cr_expect_eq(sim_cluster(sim, replica)->election.votes, 2);
+    cr_expect_not(sim_owns_slots(sim, replica));
+    cr_expect(sim_run_until(sim, node_leads, &replica, 500), "the wait has a limit");
+    sim_free(sim);
+}
