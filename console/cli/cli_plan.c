@@ -238,7 +238,10 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
         !model_poll_refresh(model, &ignored))
         return code;
     memcpy(known, model->move_loss, sizeof known);
+    unsigned losses = model->log.loss_count;
     cli_remember_losses(cli);
+    if (model->log.loss_count > losses && !cli->command->reports_losses)
+        cli_announce(cli, "warning: %s; see slotctl check", model->log.losses[losses].text);
     move_recount_run(model);
     if (model->has_uncounted_move)
         cli_announce(cli, "some of the moved keys can't be counted yet; run slotctl check later");

@@ -6,7 +6,9 @@
 #include "console/model/poll.h"
 #include "console/operation/step.h"
 
-enum { LOOK_MS = 5 };
+enum { LOOK_MS = 5, SILENCE_MS = 6000 /* a node may only be busy, or have closed a connection */ };
+
+static const char step_finish_silent[] = "has stopped answering";
 
 /* What has happened to a node of the plan; NULL: nothing. */
 static const char *step_finish_find_restart(const struct operation *operation, int planned)
@@ -30,9 +32,11 @@ static const char *step_finish_find_fault(
                             (node->replica || !plan_moves_keys_of(&operation->plan, step->node) ||
                                 node->slot_count == 0)))
         return NULL;
-    return model_node_is_lost(node) ? "has stopped answering"
-                                    : step_finish_find_restart(operation, step->node);
+    return node->contact >= MODEL_NO_ANSWER ? step_finish_silent
+                                            : step_finish_find_restart(operation, step->node);
 }
+
+static void step_finish_poll(struct operation *operation);
 
 static void step_finish_decide(struct operation *operation)
 {
@@ -53,11 +57,21 @@ static void step_finish_decide(struct operation *operation)
     }
     if (fault == NULL)
         step_end_succeeded(operation);
+    else if (fault == step_finish_silent && !operation->cancelling &&
+             client_now() - operation->step_started < SILENCE_MS)
+        step_later(operation, STEP_RETRY_MS, step_finish_poll);
     else
         step_end(operation, OPERATION_FAILED,
             "all steps are done, but %s %s, so keys may have been lost: run slotctl check before "
             "you start, stop or remove any node",
             step_node_name(operation, node), fault);
+}
+
+static void step_finish_poll(struct operation *operation)
+{
+    operation->guard.asked_at = client_now();
+    operation->guard.rounds = model_poll_request_round(operation->options.model);
+    step_later(operation, LOOK_MS, step_finish_decide);
 }
 
 void step_finish(struct operation *operation)
@@ -67,7 +81,6 @@ void step_finish(struct operation *operation)
         step_end_succeeded(operation);
         return;
     }
-    operation->guard.asked_at = client_now();
-    operation->guard.rounds = model_poll_request_round(operation->options.model);
-    step_later(operation, LOOK_MS, step_finish_decide);
+    operation->step_started = client_now();
+    step_finish_poll(operation);
 }
