@@ -68,6 +68,7 @@ enum {
     FAST_RANDOM = 50,
     SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
     TARGET_DELAY = 300,  /* for the target of a slot migration */
+    TARGET_DELAY_MANUAL = 1500,
     REQUEST_AGAIN = 500,
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
@@ -485,7 +486,9 @@ static bool election_awaits_targets(struct cluster *cluster)
         if (node->ping_sent == 0)
             outgoing_ping(cluster, node->link, MESSAGE_PING);
     }
-    return waits && cluster->now - election->start_time < TARGET_DELAY;
+    bool is_urgent = !election_is_manual(cluster) || node_is_failed(cluster->myself->primary);
+    return waits &&
+           cluster->now - election->start_time < (is_urgent ? TARGET_DELAY : TARGET_DELAY_MANUAL);
 }
 
 static void election_continue(

@@ -74,7 +74,7 @@ Test(cluster_state_manual, a_primary_takes_no_slot_during_a_manual_failover)
     sim_free(sim);
 }
 
-/* As in SHUTDOWN FAILOVER, the old primary stops before it has announced its new role. */
+/* The old primary stops before it has announced its new role. */
 Test(cluster_state_manual, a_move_continues_with_the_successor_of_a_target_that_has_stopped)
 {
     enum { SLOT = SLOT_COUNT - 1 };
@@ -345,9 +345,9 @@ Test(cluster_state_manual, the_winner_waits_briefly_for_a_redis_target)
     sim_run(sim, 100);
     sim_pause(sim, 1);
     fail_over(sim, replica, CLUSTER_FAILOVER_PLAIN);
-    sim_run(sim, 200);
+    sim_run(sim, 600);
     cr_expect_eq(sim_cluster(sim, replica)->election.votes, 2);
     cr_expect_not(sim_owns_slots(sim, replica));
-    cr_expect(sim_run_until(sim, node_leads, &replica, 500), "the wait has a limit");
+    cr_expect(sim_run_until(sim, node_leads, &replica, 1200), "the wait has a limit");
     sim_free(sim);
 }
