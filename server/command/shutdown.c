@@ -61,6 +61,7 @@ static struct shutdown {
     int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
     int64_t paused_at;      /* Unix ms */
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
+    int64_t replaced_at;    /* monotonic ms; 0: no replica has taken over */
     bool may_leave;         /* step 1 is done */
     enum save_state save;
     unsigned saves;            /* that have begun */
@@ -81,7 +82,7 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.number++;
         shutdown_state.flags = flags;
         shutdown_state.later_flags = 0;
-        shutdown_state.deadline = shutdown_state.failover_until = 0;
+        shutdown_state.deadline = shutdown_state.failover_until = shutdown_state.replaced_at = 0;
         shutdown_state.may_leave = false;
         shutdown_state.patient_until =
             clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
@@ -177,16 +178,23 @@ static bool shutdown_check_safe(const struct shutdown *now)
     return false;
 }
 
-/* False: the shutdown has to wait, or has been cancelled. */
+/* False: the shutdown has to wait, or has been cancelled. A primary that has handed over stays until
+ * it has announced its new role (node_role.c), or the others would list it as a failed primary. */
 static bool shutdown_leave_slots(const struct shutdown *now)
 {
+    enum { ANNOUNCED_MS = 350 };
     if ((shutdown_has_slots() && shutdown_waits_for_failover(now)) || !shutdown_check_safe(now))
         return false;
+    int64_t replaced_at = now->replaced_at != 0 ? now->replaced_at : clock_monotonic_ms();
+    bool may_leave = now->failover_until == 0 || shutdown_has_slots() ||
+                     clock_monotonic_ms() - replaced_at >= ANNOUNCED_MS;
     pthread_mutex_lock(&shutdown_mutex);
-    if (shutdown_is_open(now->number))
-        shutdown_state.may_leave = true;
+    if (shutdown_is_open(now->number)) {
+        shutdown_state.replaced_at = replaced_at;
+        shutdown_state.may_leave = may_leave;
+    }
     pthread_mutex_unlock(&shutdown_mutex);
-    return true;
+    return may_leave;
 }
 
 static void shutdown_end_scripts(const struct shutdown *now)

@@ -302,3 +302,13 @@ Test(last_copy_successor, data_of_a_primary_counts_for_its_successor, CASE_TEST)
     node_expect(primary, "OK", "CLUSTER FAILOVER FORCE");
     node_expect(last, "OK", "CLUSTER FAILOVER FORCE");
 }
+
+Test(last_copy_successor, primary_that_hands_over_at_its_shutdown_is_listed_as_a_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0];
+    node_id(primary);
+    node_try(primary, "SHUTDOWN FAILOVER");
+    node_wait_exit(primary, 20000);
+    wait_until(10000, cluster_sees(cluster->nodes[1], primary, "slave"));
+}
