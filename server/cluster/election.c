@@ -66,9 +66,9 @@ enum {
     DELAY_OF_RANK = 1000,
     FAST_DELAY = 50,
     FAST_RANDOM = 50,
-    SILENT_DELAY = 1500, /* for a sibling whose offset is unknown */
-    TARGET_DELAY = 300,  /* for the target of a slot migration */
-    TARGET_DELAY_MANUAL = 1500,
+    SILENT_DELAY = 1500,                           /* for a sibling whose offset is unknown */
+    TARGET_DELAY = 300,                            /* for the target of a slot migration */
+    TARGET_DELAY_MANUAL = VOTE_EXCLUSIVE_MS - 200, /* later, a sibling could get the votes, too */
     REQUEST_AGAIN = 500,
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
@@ -476,14 +476,17 @@ static void election_win(struct cluster *cluster)
 static bool election_awaits_targets(struct cluster *cluster)
 {
     const struct election *election = &cluster->election;
+    if (election_is_manual(cluster) &&
+        cluster->manual_failover.deadline - cluster->now < TARGET_DELAY)
+        return false;
     bool waits = false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (!epoch_is_foreign_target(cluster, node) || !link_is_up(node) ||
+        if (!epoch_is_foreign_target(cluster, node) || node->refusals.crashed ||
             node->vote_epoch == election->epoch || node->answered > election->start_time)
             continue;
         waits = true;
-        if (node->ping_sent == 0)
+        if (link_is_up(node) && node->ping_sent == 0)
             outgoing_ping(cluster, node->link, MESSAGE_PING);
     }
     bool is_urgent = !election_is_manual(cluster) || node_is_failed(cluster->myself->primary);
