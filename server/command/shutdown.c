@@ -47,6 +47,8 @@
 #include <string.h>
 #include <unistd.h>
 
+enum { ANNOUNCED_MS = 350 }; /* after a failover, until the replicas have announced their primary */
+
 enum save_state { SAVE_NOT_BEGUN, SAVE_RUNS, SAVE_FAILED, SAVE_DONE };
 
 /* The shutdown under way; guarded by shutdown_mutex. */
@@ -61,7 +63,6 @@ static struct shutdown {
     int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
     int64_t paused_at;      /* Unix ms */
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
-    int64_t replaced_at;    /* monotonic ms; 0: no replica has taken over */
     bool may_leave;         /* step 1 is done */
     enum save_state save;
     unsigned saves;            /* that have begun */
@@ -82,7 +83,7 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.number++;
         shutdown_state.flags = flags;
         shutdown_state.later_flags = 0;
-        shutdown_state.deadline = shutdown_state.failover_until = shutdown_state.replaced_at = 0;
+        shutdown_state.deadline = shutdown_state.failover_until = 0;
         shutdown_state.may_leave = false;
         shutdown_state.patient_until =
             clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
@@ -141,8 +142,11 @@ static void shutdown_hand_over(struct cluster *cluster, int64_t now, void *numbe
 {
     if (cluster_hand_over(cluster, now))
         return;
+    bool has_replicas = replicas_count(0).online > 0; /* the bus may not show them yet */
     pthread_mutex_lock(&shutdown_mutex);
-    if (shutdown_is_open((unsigned)(uintptr_t)number))
+    int64_t began = shutdown_state.failover_until - CLUSTER_FAILOVER_TIMEOUT;
+    if (shutdown_is_open((unsigned)(uintptr_t)number) &&
+        (!has_replicas || clock_unix_ms() - began >= ANNOUNCED_MS))
         shutdown_state.failover_until = clock_unix_ms();
     pthread_mutex_unlock(&shutdown_mutex);
 }
@@ -178,23 +182,16 @@ static bool shutdown_check_safe(const struct shutdown *now)
     return false;
 }
 
-/* False: the shutdown has to wait, or has been cancelled. A primary that has handed over stays until
- * it has announced its new role (node_role.c), or the others would list it as a failed primary. */
+/* False: the shutdown has to wait, or has been cancelled. */
 static bool shutdown_leave_slots(const struct shutdown *now)
 {
-    enum { ANNOUNCED_MS = 350 };
     if ((shutdown_has_slots() && shutdown_waits_for_failover(now)) || !shutdown_check_safe(now))
         return false;
-    int64_t replaced_at = now->replaced_at != 0 ? now->replaced_at : clock_monotonic_ms();
-    bool may_leave = now->failover_until == 0 || shutdown_has_slots() ||
-                     clock_monotonic_ms() - replaced_at >= ANNOUNCED_MS;
     pthread_mutex_lock(&shutdown_mutex);
-    if (shutdown_is_open(now->number)) {
-        shutdown_state.replaced_at = replaced_at;
-        shutdown_state.may_leave = may_leave;
-    }
+    if (shutdown_is_open(now->number))
+        shutdown_state.may_leave = true;
     pthread_mutex_unlock(&shutdown_mutex);
-    return may_leave;
+    return true;
 }
 
 static void shutdown_end_scripts(const struct shutdown *now)
@@ -360,6 +357,13 @@ static void shutdown_retry_rewrite(void)
         persistence_rewrite_aof(&scheduled, NULL);
 }
 
+/* A primary that has handed over stays until it has announced its new role (node_role.c), or the
+ * other nodes would list it as a failed primary. */
+static bool shutdown_waits_for_announcement(const struct shutdown *now)
+{
+    return now->failover_until != 0 && llabs(clock_unix_ms() - now->paused_at) < ANNOUNCED_MS;
+}
+
 static void shutdown_save(const struct shutdown *now)
 {
     if (!shutdown_check_aof(now))
@@ -418,7 +422,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
         shutdown_end_save(&now);
         return;
     }
-    if (shutdown_waits_for_script(&now, in_time) ||
+    if (shutdown_waits_for_script(&now, in_time) || shutdown_waits_for_announcement(&now) ||
         (in_time &&
             (migration_any() || pause_is_for(PAUSE_RELOAD) || replicas_count_lagging() > 0)))
         return;
