@@ -163,7 +163,7 @@ enum move_verdict move_record_judge(
             "%s restarted during the move, and doesn't have all the keys that %s sent; "
             "they may also have expired or been deleted",
             target, source);
-    } else if (shortfall->is_disowned) {
+    } else if (shortfall->is_disowned || record->is_disowned) {
         error_set(text, "%s has given up slots that it had just received", target);
     } else if (move_record_is_explained(shortfall, evicted) &&
                move_record_looks_wiped(shortfall, evicted)) {

@@ -347,6 +347,8 @@ static void step_count_on_view(
         bool has_failed_over = (model_view_own(&view)->flags & NODE_REPLICA) != 0;
         count->shortfall.is_disowned =
             !has_failed_over && !slot_set_is_subset(&count->shortfall.slots, &owned);
+        count->record.is_disowned = count->shortfall.is_disowned;
+        move_record_save_header(count->file, &count->record);
         const struct model_view_line *source =
             model_view_find(&view, &count->record.ids[MOVE_SOURCE], 0);
         /* An emptied source is listed with the epoch of its new primary. */
