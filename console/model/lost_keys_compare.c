@@ -432,22 +432,26 @@ static bool lost_keys_has_comparable_offset(
 }
 
 /* How many unsaved keys a primary has lost by restarting from an RDB file without a usable offset.
- * Returns 0 if only a few keys are missing, or more than its unsaved changes can explain. */
+ * Returns 0 if clients may have deleted them, or if its unsaved changes can't explain so many. */
 static int64_t lost_keys_count_unsaved(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
     bool had_aof = seen->saving == MODEL_SAVES_AOF, has_aof = figures->aof != MODEL_AOF_OFF;
+    int64_t age = lost_keys_age(model, seen);
+    /* The other comparisons assume by now that these keys have expired, but most have not. */
+    bool misses_expiring = figures->loaded_keys == 0 && !has_aof && figures->second_offset <= 0 &&
+                           lost_keys_count_unexpired(model, seen) == 0 && age < seen->average_ttl;
     if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
-        (had_aof && has_aof) || figures->loaded_keys <= 0 ||
+        (had_aof && has_aof) || (figures->loaded_keys <= 0 && !misses_expiring) ||
         lost_keys_has_comparable_offset(seen, node))
         return 0;
-    int64_t age = lost_keys_age(model, seen);
     int64_t missing =
         lost_keys_count_missing(seen, node, figures->loaded_keys, age - figures->uptime * 1000);
     if (had_aof || has_aof) /* after an AOF load, loaded_keys counts only the base file */
         missing = MIN(missing, lost_keys_count_missing(seen, node, figures->keys, age));
-    return lost_keys_are_many(seen, missing) && missing <= seen->unsaved_changes &&
+    bool is_exact = missing > FEW && missing == seen->unsaved_changes; /* each change added a key */
+    return (is_exact || lost_keys_are_many(seen, missing)) && missing <= seen->unsaved_changes &&
                    !lost_keys_was_flushed(model)
                ? missing
                : 0;

@@ -698,3 +698,27 @@ Test(console_lost_keys, two_failovers_are_not_called_a_restart)
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect_not_null(strstr(loss.text, "has been a replica since"), "%s", loss.text);
 }
+
+Test(console_lost_keys, a_small_loss_is_reported_if_it_equals_the_unsaved_changes)
+{
+    struct model_event loss;
+    for (int unsaved = 61; unsaved <= 62; unsaved++) {
+        come_back("run_id:b\r\naof_enabled:0\r\nrdb_last_load_keys_loaded:5400\r\ndb0:keys=5400,"
+                  "expires=0")
+            ->last_seen.unsaved_changes = unsaved;
+        cr_expect_eq(compare(&loss), unsaved == 61 ? LOST_KEYS_LOST : LOST_KEYS_NONE);
+    }
+}
+
+Test(console_lost_keys, expiring_keys_are_counted_at_the_time_of_an_empty_restart)
+{
+    struct model_event loss;
+    for (int hours = 5; hours <= 15; hours += 10) {
+        struct model_node *node = come_back(
+            "run_id:b\r\naof_enabled:0\r\nrdb_last_load_keys_loaded:0\r\nuptime_in_seconds:35990");
+        node->last_seen.wall = model->merged_wall - 10 * 3600000L;
+        node->last_seen.expires = node->last_seen.unsaved_changes = ALL;
+        node->last_seen.average_ttl = hours * 3600000L;
+        cr_expect_eq(compare(&loss), hours == 15 ? LOST_KEYS_LOST : LOST_KEYS_NONE);
+    }
+}
