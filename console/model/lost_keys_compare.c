@@ -431,6 +431,19 @@ static bool lost_keys_has_comparable_offset(
            node->figures.second_offset - 1 > seen->offset;
 }
 
+/* Whether a flush or expiry has removed nearly all keys of a primary that has kept running. */
+static bool lost_keys_any_has_emptied(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica && lost_keys_has_answered(node) &&
+            lost_keys_is_same_process(&node->last_seen, node) &&
+            node->last_seen.keys > MAX(FEW, 10 * node->figures.keys))
+            return true;
+    }
+    return false;
+}
+
 /* How many unsaved keys a primary has lost by restarting from an RDB file without a usable offset.
  * Returns 0 if clients may have deleted them, or if its unsaved changes can't explain so many. */
 static int64_t lost_keys_count_unsaved(
@@ -441,7 +454,8 @@ static int64_t lost_keys_count_unsaved(
     int64_t age = lost_keys_age(model, seen);
     /* The other comparisons assume by now that these keys have expired, but most have not. */
     bool misses_expiring = figures->loaded_keys == 0 && !has_aof && figures->second_offset <= 0 &&
-                           lost_keys_count_unexpired(model, seen) == 0 && age < seen->average_ttl;
+                           lost_keys_count_unexpired(model, seen) == 0 && age < seen->average_ttl &&
+                           !lost_keys_any_has_emptied(model);
     if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
         (had_aof && has_aof) || (figures->loaded_keys <= 0 && !misses_expiring) ||
         lost_keys_has_comparable_offset(seen, node))
@@ -451,10 +465,10 @@ static int64_t lost_keys_count_unsaved(
     if (had_aof || has_aof) /* after an AOF load, loaded_keys counts only the base file */
         missing = MIN(missing, lost_keys_count_missing(seen, node, figures->keys, age));
     bool is_exact = missing > FEW && missing == seen->unsaved_changes; /* each change added a key */
-    return (is_exact || lost_keys_are_many(seen, missing)) && missing <= seen->unsaved_changes &&
-                   !lost_keys_was_flushed(model)
-               ? missing
-               : 0;
+    if (!(is_exact || lost_keys_are_many(seen, missing)) || missing > seen->unsaved_changes ||
+        lost_keys_was_flushed(model))
+        return 0;
+    return misses_expiring ? seen->keys : missing;
 }
 
 /* Whether the primary has continued this data set. A restart from an append-only file changes the

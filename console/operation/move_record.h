@@ -35,7 +35,7 @@ struct move_record {
     uint8_t may_evict; /* the user has accepted evictions */
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
-    uint8_t is_disowned; /* see move_shortfall; a recount can no longer observe this */
+    uint8_t is_disowned; /* as in move_shortfall, unless the slots have moved to a third node */
     struct move_stats before[MOVE_ENDS];
     uint64_t source_epoch; /* its config epoch when the move began */
     struct move_status status;

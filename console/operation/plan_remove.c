@@ -38,8 +38,7 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
             return error_set(error,
                 "%s doesn't answer, and may have the only copy of keys in slot %u, which was being "
                 "moved to it. Recover it as slotctl check advises, or give up these keys with "
-                "slotctl fix slots-open "
-                "--accept-loss %u",
+                "slotctl fix slots-open --accept-loss %u",
                 model_node_name(model, index, name, sizeof name), slot, slot);
     int primary = plan_primary_of(model, index); /* a replica has these keys, too */
     if (!model_node_is_lost(model->nodes[index]) || primary == MODEL_NOBODY ||

@@ -147,8 +147,7 @@ bool plan_repair_finish_move(const struct repair *repair)
     if (lost != MODEL_NOBODY && !request.accepts_loss)
         return error_set(repair->error,
             "%s may have the only copy of some keys in these slots: recover it first, as slotctl "
-            "check advises, and then run "
-            "slotctl fix again",
+            "check advises, and then run slotctl fix again",
             finding_node_name(model, lost).text);
     if (!plan_reshard(model, &request, repair->plan, repair->error))
         return false;

@@ -90,8 +90,7 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
         return error_set(error,
             "slot %u was being moved to %s, which is down and may have the only copy of some of "
             "its keys. Recover that node as slotctl check advises, or give up these keys with "
-            "slotctl fix slots-open "
-            "--accept-loss %u",
+            "slotctl fix slots-open --accept-loss %u",
             s, model_node_name(model, lost, name, sizeof name), s);
     }
     return true;

@@ -347,7 +347,14 @@ static void step_count_on_view(
         bool has_failed_over = (model_view_own(&view)->flags & NODE_REPLICA) != 0;
         count->shortfall.is_disowned =
             !has_failed_over && !slot_set_is_subset(&count->shortfall.slots, &owned);
-        count->record.is_disowned = count->shortfall.is_disowned;
+        for (size_t i = 0; count->shortfall.is_disowned && i < view.line_count; i++) {
+            const struct node_id *id = &view.lines[i].node->id;
+            struct slot_set moved_on = model_view_slots(&view, id);
+            if (!node_id_equal(id, &count->record.ids[MOVE_SOURCE]))
+                slot_set_add_all(&owned, &moved_on);
+        }
+        count->record.is_disowned =
+            count->shortfall.is_disowned && !slot_set_is_subset(&count->shortfall.slots, &owned);
         move_record_save_header(count->file, &count->record);
         const struct model_view_line *source =
             model_view_find(&view, &count->record.ids[MOVE_SOURCE], 0);
