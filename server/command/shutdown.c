@@ -361,7 +361,8 @@ static void shutdown_retry_rewrite(void)
  * other nodes would list it as a failed primary. */
 static bool shutdown_waits_for_announcement(const struct shutdown *now)
 {
-    return now->failover_until != 0 && llabs(clock_unix_ms() - now->paused_at) < ANNOUNCED_MS;
+    return now->failover_until != 0 && !shutdown_has_slots() &&
+           llabs(clock_unix_ms() - now->paused_at) < ANNOUNCED_MS;
 }
 
 static void shutdown_save(const struct shutdown *now)
