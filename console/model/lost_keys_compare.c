@@ -451,14 +451,16 @@ static int64_t lost_keys_count_unsaved(
 {
     const struct model_figures *figures = &node->figures;
     bool had_aof = seen->saving == MODEL_SAVES_AOF, has_aof = figures->aof != MODEL_AOF_OFF;
-    int64_t age = lost_keys_age(model, seen);
-    /* The other comparisons assume by now that these keys have expired, but most have not. */
-    bool misses_expiring = figures->loaded_keys == 0 && !has_aof && figures->second_offset <= 0 &&
-                           lost_keys_count_unexpired(model, seen) == 0 && age < seen->average_ttl &&
-                           !lost_keys_any_has_emptied(model);
     if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
-        (had_aof && has_aof) || (figures->loaded_keys <= 0 && !misses_expiring) ||
-        lost_keys_has_comparable_offset(seen, node))
+        (had_aof && has_aof) || lost_keys_has_comparable_offset(seen, node))
+        return 0;
+    int64_t age = lost_keys_age(model, seen);
+    /* The cautious estimate counts all keys as expired, although their average TTL hasn't passed. */
+    bool lacks_volatile_keys = figures->loaded_keys == 0 && !has_aof &&
+                               figures->second_offset <= 0 &&
+                               lost_keys_count_unexpired(model, seen) == 0 &&
+                               age < seen->average_ttl && !lost_keys_any_has_emptied(model);
+    if (figures->loaded_keys <= 0 && !lacks_volatile_keys)
         return 0;
     int64_t missing =
         lost_keys_count_missing(seen, node, figures->loaded_keys, age - figures->uptime * 1000);
@@ -468,7 +470,7 @@ static int64_t lost_keys_count_unsaved(
     if (!(is_exact || lost_keys_are_many(seen, missing)) || missing > seen->unsaved_changes ||
         lost_keys_was_flushed(model))
         return 0;
-    return misses_expiring ? seen->keys : missing;
+    return lacks_volatile_keys ? seen->keys : missing;
 }
 
 /* Whether the primary has continued this data set. A restart from an append-only file changes the

@@ -190,7 +190,7 @@ void step_followers_free(struct step_followers *followers); /* NULL is fine */
 /* Whether the operation is being cancelled, and may end at this step. A replica that has been reset
  * for a full sync is first returned to its shard. */
 bool step_may_cancel(const struct operation *operation);
-/* All steps are done. Calls step_end_succeeded, unless a node has failed that may have lost keys. */
+/* Ends the operation after its last step. It fails if a node has crashed and may have lost keys. */
 void step_finish(struct operation *operation);
 void step_end_succeeded(struct operation *operation);
 /* Begins the step operation->step, or ends the operation if there is none. */

@@ -10,7 +10,7 @@ enum { LOOK_MS = 5, SILENCE_MS = 6000 /* a node may only be busy, or have closed
 
 static const char step_finish_silent[] = "has stopped answering";
 
-/* What has happened to a node of the plan; NULL: nothing. */
+/* Returns a phrase for the error message if this node of the plan has restarted; otherwise NULL. */
 static const char *step_finish_find_restart(const struct operation *operation, int planned)
 {
     const struct model_node *node = step_node_in_model(operation, planned);
@@ -20,8 +20,8 @@ static const char *step_finish_find_restart(const struct operation *operation, i
                : NULL;
 }
 
-/* The same for the node that receives slots in this step. A target that has been replaced had
- * waited for its replicas. */
+/* The same if the node that receives slots in this step has restarted or is unreachable. A target
+ * that has failed over doesn't count, because the move has waited for its replicas. */
 static const char *step_finish_find_fault(
     const struct operation *operation, const struct plan_step *step)
 {

@@ -89,8 +89,9 @@ bool aof_files_open(struct aof_files *files, const char *dir, const char *dirnam
     return false;
 }
 
-/* The files are replaced over time, so the lock is on a byte of the working directory that their
- * names select. A directory takes only shared locks: each server sets one, and looks for others. */
+/* Rewrites replace the files, so this is a byte-range lock on the working directory, at a hash of
+ * their names. A directory can only be read-locked, so each server takes a read lock, and then tests
+ * for other holders. A file system that doesn't support these locks gives no protection. */
 bool aof_files_lock(const struct aof_files *files, struct error *error)
 {
     struct flock own = { .l_type = F_RDLCK,

@@ -395,7 +395,7 @@ bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
         return true;
     int64_t size = atomic_load(&aof->other_size) + atomic_load(&aof->file_size);
     int64_t base = atomic_load(&aof->base_size);
-    if (atomic_load(&aof->fsync_pending)) /* all replies would wait for it, so tolerate more */
+    if (atomic_load(&aof->fsync_pending)) /* a rewrite would stall replies: double the threshold */
         size /= 2;
     base = base > 0 ? base : 1;
     return percentage > 0 && size >= min_size && (size - base) * 100 / base >= percentage;

@@ -91,7 +91,8 @@ void rdb_save_mark_unsaved(void)
 
 bool rdb_save_adopt(const char *path, struct error *error)
 {
-    while (atomic_load(&stage) == SNAPSHOT_FILE_RENAMING) /* a file with the previous data */
+    /* A save of the previous data must not rename its file over this one. */
+    while (atomic_load(&stage) == SNAPSHOT_FILE_RENAMING)
         usleep(1000);
     char *name = config_text(CONFIG_DBFILENAME);
     bool ok = rdb_file_rename(path, name, error);
