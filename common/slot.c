@@ -129,22 +129,28 @@ bool slot_set_is_subset(const struct slot_set *set, const struct slot_set *of)
     return outside == 0;
 }
 
+static void slot_set_put_word(struct slot_set *set, unsigned slot, uint64_t word)
+{
+    word = __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? __builtin_bswap64(word) : word;
+    memcpy(set->bits + slot / 8, &word, sizeof(word));
+}
+
 void slot_set_add_all(struct slot_set *set, const struct slot_set *other)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        set->bits[i] |= other->bits[i];
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64)
+        slot_set_put_word(set, slot, slot_set_word(set, slot) | slot_set_word(other, slot));
 }
 
 void slot_set_subtract(struct slot_set *set, const struct slot_set *other)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        set->bits[i] &= (uint8_t)~other->bits[i];
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64)
+        slot_set_put_word(set, slot, slot_set_word(set, slot) & ~slot_set_word(other, slot));
 }
 
 void slot_set_intersect(struct slot_set *set, const struct slot_set *other)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        set->bits[i] &= other->bits[i];
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64)
+        slot_set_put_word(set, slot, slot_set_word(set, slot) & slot_set_word(other, slot));
 }
 
 int slot_set_median(const struct slot_set *set)

@@ -552,9 +552,8 @@ bool step_atomic_has_slots(struct operation *operation)
     struct step_move *move = operation->move;
     if (move->method.commands == MIGRATION_NONE || slot_set_is_empty(&move->left))
         return false;
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        if ((move->left.bits[i] & ~move->with_streams.bits[i]) != 0)
-            return true;
+    if (!slot_set_is_subset(&move->left, &move->with_streams))
+        return true;
     step_log(operation,
         "moving %s with MIGRATE, because an atomic migration can lose pending entries of streams",
         format_slots(&move->left).text);

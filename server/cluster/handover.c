@@ -90,8 +90,7 @@ bool handover_grant(struct cluster *cluster, const struct node_id *target,
         return error_set(error, "Slots are no longer owned by myself");
     if (node == NULL || !node_is_primary(node) || node_is_failed(node))
         return error_set(error, "Target node has failed or is no longer a primary");
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++) /* its next claim is a new one */
-        node->taken.bits[i] &= (uint8_t)~slots->bits[i];
+    slot_set_subtract(&node->taken, slots); /* its next claim is a new one */
     node->migrated_time = now;
     return true;
 }

@@ -97,8 +97,8 @@ void ownership_assign(struct cluster *cluster, unsigned slot, struct cluster_nod
 void ownership_get_claims(
     const struct cluster *cluster, const struct cluster_node *node, struct slot_set *claims)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        claims->bits[i] = (uint8_t)(node->slots.bits[i] & ~cluster->slots.unclaimed.bits[i]);
+    *claims = node->slots;
+    slot_set_subtract(claims, &cluster->slots.unclaimed);
 }
 
 void ownership_clear_all_of(struct cluster *cluster, struct cluster_node *node)
@@ -365,16 +365,14 @@ void ownership_resume_defense(struct cluster *cluster)
 void ownership_read_release(struct cluster *cluster, struct cluster_node *source, uint64_t epoch,
     const struct slot_set *claimed)
 {
-    bool any = false;
     if (node_is_replica(source)) {
         source->taken = (struct slot_set){ 0 };
         return;
     }
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++) {
-        any |= (source->taken.bits[i] & ~claimed->bits[i]) != 0;
-        source->taken.bits[i] &= claimed->bits[i];
-    }
-    if (any && node_is_primary(cluster->myself))
+    if (slot_set_is_subset(&source->taken, claimed))
+        return;
+    slot_set_intersect(&source->taken, claimed);
+    if (node_is_primary(cluster->myself))
         ownership_defend(cluster, epoch);
 }
 
@@ -383,12 +381,8 @@ static bool ownership_takes_whole_shard(
     const struct cluster *cluster, uint64_t epoch, const struct slot_set *claimed)
 {
     const struct cluster_node *primary = node_shard_primary(cluster->myself);
-    if (primary == NULL || primary->slot_count == 0 || epoch <= primary->config_epoch)
-        return false;
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        if ((primary->slots.bits[i] & ~claimed->bits[i]) != 0)
-            return false;
-    return true;
+    return primary != NULL && primary->slot_count > 0 && epoch > primary->config_epoch &&
+           slot_set_is_subset(&primary->slots, claimed);
 }
 
 void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claimer, uint64_t epoch,
@@ -445,6 +439,8 @@ static bool ownership_is_contradicted(
 void ownership_correct_sender(struct cluster *cluster, struct cluster_node *sender,
     const struct cluster_link *link, uint64_t epoch, const struct slot_set *claimed)
 {
+    if (slot_set_is_subset(claimed, &sender->slots))
+        return;
     struct slot_set settled = cluster->slots.unclaimed;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct cluster_node *owner = cluster->slots.owner[slot];
@@ -464,10 +460,7 @@ void ownership_correct_sender(struct cluster *cluster, struct cluster_node *send
 void ownership_remind_sender(struct cluster *cluster, const struct cluster_node *sender,
     const struct cluster_link *link, const struct slot_set *known, const struct slot_set *claimed)
 {
-    size_t i = 0;
-    while (i < SLOT_BITMAP_SIZE && (known->bits[i] & ~claimed->bits[i]) == 0)
-        i++;
-    if (i < SLOT_BITMAP_SIZE)
+    if (!slot_set_is_subset(known, claimed))
         outgoing_update(cluster, link, sender);
 }
 
@@ -490,8 +483,7 @@ void ownership_add_claims(struct cluster *cluster, struct cluster_node *primary,
 
 void ownership_unclaim_all_of(struct cluster *cluster, const struct cluster_node *primary)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        cluster->slots.unclaimed.bits[i] |= primary->slots.bits[i];
+    slot_set_add_all(&cluster->slots.unclaimed, &primary->slots);
 }
 
 /* Whether this node has a newer claim to the slot than the owner that it knows. */
