@@ -251,7 +251,7 @@ static void findings_find_open(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     struct slot_set listed = { { 0 } };
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
         if (!open_slots_has(model, s) || slot_set_has(&listed, s))
             continue;
         struct slot_set set = { { 0 } };

@@ -19,12 +19,18 @@ struct model_pending_moves {
     int64_t last, wall; /* when the last of them was seen, by both clocks */
 };
 
-static int moves_owner_shard(const struct model *model, unsigned slot)
+/* Sets the shard number of each slot's owner. */
+static void moves_list_owners(const struct model *model, int shards[SLOT_COUNT])
 {
-    int owner = model->slots[slot].owner;
-    if (owner == MODEL_NOBODY || model->nodes[owner]->shard < 0)
-        return NO_SHARD;
-    return (int)model->shards[model->nodes[owner]->shard].number;
+    int owner = MODEL_NOBODY, number = NO_SHARD;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (model->slots[s].owner != owner) {
+            owner = model->slots[s].owner;
+            int shard = owner != MODEL_NOBODY ? model->nodes[owner]->shard : -1;
+            number = shard >= 0 ? (int)model->shards[shard].number : NO_SHARD;
+        }
+        shards[s] = number;
+    }
 }
 
 void model_moves_remember_owners(struct model *model)
@@ -34,8 +40,7 @@ void model_moves_remember_owners(struct model *model)
     if (model->covered == 0 && model->rounds == 0)
         return; /* the first owners seen don't count as moves */
     struct model_pending_moves *pending = model->pending_moves;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        pending->owners[s] = moves_owner_shard(model, s);
+    moves_list_owners(model, pending->owners);
     pending->remembered = true;
 }
 
@@ -77,8 +82,10 @@ void model_moves_log(struct model *model, int64_t now, int64_t wall)
     if (pending == NULL || !pending->remembered)
         return;
     pending->remembered = false;
+    int owners[SLOT_COUNT];
+    moves_list_owners(model, owners);
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        int from = pending->owners[s], to = moves_owner_shard(model, s);
+        int from = pending->owners[s], to = owners[s];
         if (from == to)
             continue;
         if (pending->count > 0 && (pending->from != from || pending->to != to))

@@ -91,7 +91,7 @@ static int *slots_find_claimers(const struct model *model, const bool *usable)
 /* Finds slots that other nodes attribute to a node that doesn't claim them. */
 static void slots_correct_denied(struct model *model, const bool *usable)
 {
-    int *claimers = slots_find_claimers(model, usable);
+    int *claimers = NULL;
     struct slot_set confirmed = { { 0 } };
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_view_node *own =
@@ -105,6 +105,8 @@ static void slots_correct_denied(struct model *model, const bool *usable)
         struct model_slot *slot = &model->slots[s];
         if (slot->owner == MODEL_NOBODY || !usable[slot->owner] || slot_set_has(&confirmed, s))
             continue;
+        if (claimers == NULL)
+            claimers = slots_find_claimers(model, usable);
         slot->denied = claimers[s] == MODEL_NOBODY;
         slot->owner = (int16_t)(slot->denied ? slot->owner : claimers[s]);
     }
@@ -194,6 +196,28 @@ void model_slots_find_owners(struct model *model, int64_t now, int64_t fresh_ms)
     free(claims);
 }
 
+/* Counts the consecutive slots from `first` on that have the same owner. Returns the next slot. */
+static unsigned slots_count_range(struct model *model, unsigned first)
+{
+    int index = model->slots[first].owner;
+    bool served = index != MODEL_NOBODY && model_node_is_serving(model->nodes[index]);
+    unsigned end = first, disputed = 0, open = 0;
+    for (; end < SLOT_COUNT && model->slots[end].owner == index; end++) {
+        model->slots[end].served = served;
+        disputed += model->slots[end].disputed;
+        open += open_slots_named_target(&model->slots[end]) != MODEL_NOBODY;
+    }
+    model->disputed += disputed;
+    model->open += open;
+    if (index != MODEL_NOBODY) {
+        slot_set_add_range(&model->nodes[index]->slots, first, end - 1);
+        model->nodes[index]->slot_count += end - first;
+        model->covered += end - first;
+        model->served += served ? end - first : 0;
+    }
+    return end;
+}
+
 void model_slots_count(struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -201,20 +225,8 @@ void model_slots_count(struct model *model)
         model->nodes[i]->slot_count = 0;
     }
     model->covered = model->served = model->disputed = model->open = 0;
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        struct model_slot *slot = &model->slots[s];
-        slot->served = false;
-        model->disputed += slot->disputed;
-        model->open += open_slots_named_target(slot) != MODEL_NOBODY;
-        if (slot->owner != MODEL_NOBODY) {
-            struct model_node *owner = model->nodes[slot->owner];
-            slot_set_add(&owner->slots, s);
-            owner->slot_count++;
-            model->covered++;
-            slot->served = model_node_is_serving(owner);
-            model->served += slot->served;
-        }
-    }
+    for (unsigned first = 0; first < SLOT_COUNT;)
+        first = slots_count_range(model, first);
 }
 
 bool model_slots_are_known(const struct model *model)
