@@ -185,7 +185,7 @@ static bool lost_keys_is_same_process(
  * and has not been a replica since, all its keys are new. A node from outside the shard may have
  * received them in a move. */
 static int64_t lost_keys_count_left(
-    const struct model_last_seen *seen, const struct model_node *node)
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     bool was_in_shard =
         seen == &node->last_seen || seen->is_replica ||
@@ -196,7 +196,8 @@ static int64_t lost_keys_count_left(
                           node->figures.backlog_start == node->figures.second_offset;
     bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
                        recovery_started_empty(node) && has_no_history;
-    return is_refilled ? 0 : node->figures.keys;
+    return is_refilled || lost_keys_has_inherited_refill(model, seen, node) ? 0
+                                                                            : node->figures.keys;
 }
 
 /* The primary's own sighting with slots, or that of the node that it was seen to replicate; NULL:
@@ -233,8 +234,8 @@ static const struct model_last_seen *lost_keys_find_before_move(
         (primary->figures.second_offset > 0 && primary->figures.loaded_keys == 0);
     /* Two failovers alone make the same process look like another one. */
     double few = strcmp(seen->run_id, primary->run_id) == 0 ? 1 : expected / FEW_OF;
-    bool is_emptied =
-        has_loaded_nothing && expected > FEW && (double)lost_keys_count_left(seen, primary) < few;
+    bool is_emptied = has_loaded_nothing && expected > FEW &&
+                      (double)lost_keys_count_left(model, seen, primary) < few;
     return is_emptied || lost_keys_count_rolled_back(seen, primary) > 0 ? seen : NULL;
 }
 
@@ -283,7 +284,7 @@ static bool lost_keys_has_shrunk(const struct model *model, const struct model_l
 {
     int64_t lasting = lost_keys_count_unexpired(model, seen);
     return lost_keys_has_answered(node) && lasting > few &&
-           2 * lost_keys_count_left(seen, node) < lasting;
+           2 * lost_keys_count_left(model, seen, node) < lasting;
 }
 
 /* Whether the primary has loaded the keys that were seen. Some servers load the file of another
@@ -301,7 +302,8 @@ static bool lost_keys_has_loaded(
 static bool lost_keys_has_received(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    if (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen))
+    if ((!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
+        lost_keys_has_inherited_refill(model, seen, node))
         return false;
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
@@ -419,7 +421,7 @@ static bool lost_keys_are_missing(
     if (lost_keys_was_behind(model, seen, node))
         return true;
     return lost_keys_has_shrunk(
-               model, seen, node, lost_keys_count_left(seen, node) == 0 ? 0 : FEW) &&
+               model, seen, node, lost_keys_count_left(model, seen, node) == 0 ? 0 : FEW) &&
            !lost_keys_has_received(model, seen, node) && !lost_keys_was_flushed(model);
 }
 
@@ -538,7 +540,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     if (lost_keys_is_displaced(sets, set, node))
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
-        fate.lost = seen->keys - lost_keys_count_left(seen, node);
+        fate.lost = seen->keys - lost_keys_count_left(model, seen, node);
     int64_t unsaved = lost_keys_count_unsaved(model, seen, node);
     fate.lost = MAX(fate.lost, unsaved);
     bool awaits_holder = fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder);
@@ -633,6 +635,9 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
+    else if (lost_keys_has_inherited_refill(model, seen, node))
+        text_print(text.text, sizeof text.text,
+            "took over from a primary that had been restarted without them");
     else if (!seen->is_replica && strcmp(seen->run_id, node->run_id) == 0)
         text_print(text.text, sizeof text.text,
             "has been a replica since, and may have lost them in a full sync");

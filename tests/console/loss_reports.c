@@ -752,3 +752,22 @@ Test(loss_reports, a_replica_that_starts_long_after_its_empty_primary_is_to_be_s
     slotctl("-p %d check", node_port(primary));
     cr_expect(slotctl_printed("run SAVE on"), "%s", slotctl_output);
 }
+
+Test(loss_reports, new_keys_and_a_failover_do_not_hide_an_empty_restart, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *seed = scratch_printf("-p %d", node_port(replica));
+    cluster_fill(cluster, "old", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("%s check", seed);
+    node_kill(primary);
+    node_restart(primary);
+    cluster_wait_ok(cluster, 20000);
+    cluster_fill(cluster, "new", 200);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
+    cr_expect(slotctl_finds(seed, "keys-lost", "warning", "100 of 100 keys"), "%s", slotctl_output);
+}
