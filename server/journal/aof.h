@@ -78,6 +78,11 @@ struct aof_load_result {
     int64_t last_write;  /* the offset at which the last write ends; 0: none */
     int64_t modified_ms; /* Unix time at which the files were last written to */
     int64_t truncated;   /* bytes cut off the last file */
+    /* Where the increments begin in a stream; the ID is empty if a write precedes that line. */
+    char first_id[JOURNAL_ID_LEN + 1];
+    int64_t first_offset;
+    bool has_gap;        /* an increment begins later in a stream than the previous one ends */
+    bool has_empty_base; /* its size is 0, which is valid without an RDB preamble */
 };
 
 /* Whether there are files to load. Blocks. */

@@ -35,6 +35,7 @@ static const int64_t BULK_MAX = INT64_C(4) * 1024 * 1024 * 1024;
 struct input {
     const struct aof_files *files;
     bool last;               /* no later file has data */
+    bool is_base;            /* written by a rewrite, and never appended to */
     bool may_truncate;       /* aof-load-truncated */
     struct aof_check *check; /* not NULL: the file is only checked */
     const struct aof_loader *loader;
@@ -50,6 +51,7 @@ struct input {
     struct resp_reader reader;
     int64_t base_done, total; /* for the progress: bytes of earlier files, bytes of all files */
     int64_t reported;
+    bool has_position; /* a #REPL line has been read */
 };
 
 enum outcome { COMMAND, END, TRUNCATED, FAILED };
@@ -173,6 +175,13 @@ static void aof_load_note_position(struct input *in, struct bytes line)
         !number_parse((struct bytes){ line.data + OFFSET_AT, line.len - OFFSET_AT - 1 }, &offset) ||
         offset < 0 || offset > INT64_MAX / 2)
         return;
+    if (result->stream_id[0] == '\0' && result->last_write == 0) {
+        memcpy(result->first_id, line.data + ID_AT, JOURNAL_ID_LEN);
+        result->first_offset = offset;
+    }
+    result->has_gap |= !in->has_position && offset > result->stream_end + in->offset &&
+                       memcmp(result->stream_id, line.data + ID_AT, JOURNAL_ID_LEN) == 0;
+    in->has_position = true;
     if (result->stream_id[0] == '\0' || result->last_write > offset)
         result->last_write = offset;
     result->stream_end = offset - in->offset;
@@ -282,6 +291,11 @@ static bool aof_load_truncate(struct input *in, int64_t at, struct error *error)
     if (!in->last) {
         return aof_load_report_fault(in, error, "Unexpected end of file",
             "it ends in the middle of a command or transaction, but the next file has data");
+    }
+    if (in->is_base) {
+        return aof_load_report_fault(in, error, "Unexpected end of file",
+            "it ends in the middle of a command or transaction, which a crash can't cause in a "
+            "base file");
     }
     if (!in->may_truncate) {
         return aof_load_report_fault(in, error, "Unexpected end of file",
@@ -478,6 +492,8 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_files *files,
             continue;
         struct input in = { .files = files,
             .last = aof_files_is_last_written(files, manifest, i),
+            .is_base = file->type == AOF_BASE && strcmp(file->name, files->filename) != 0 &&
+                       i + 1 < manifest->count,
             .may_truncate = atomic_load(&aof->load_truncated),
             .loader = loader,
             .result = result,
@@ -489,7 +505,8 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_files *files,
         if (file->type == AOF_BASE) {
             atomic_store(&aof->base_size, in.size);
             result->last_write = result->stream_end = 0;
-            result->stream_id[0] = '\0';
+            result->first_id[0] = result->stream_id[0] = '\0';
+            result->has_empty_base = in.size == 0;
         } else {
             result->stream_end += in.size;
         }

@@ -79,6 +79,7 @@ struct data_set_figures data_set_last_read(void)
 /* ---- Whose data this is ---- */
 
 #define WHILE_SERVING INT64_MAX
+static atomic_bool aof_may_be_truncated;
 static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms, contact_ms,
                        flushed_ms;
 
@@ -216,6 +217,11 @@ static void data_set_set_aof_stream(struct data_set_stream stream)
     pthread_mutex_lock(&mutex);
     aof_stream = stream;
     pthread_mutex_unlock(&mutex);
+}
+
+bool data_set_aof_may_be_truncated(void)
+{
+    return atomic_load(&aof_may_be_truncated);
 }
 
 int64_t data_set_aof_last_write(void)
@@ -520,6 +526,23 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
     return data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
 }
 
+/* Data with a gap must not pass for a complete copy of its replication stream, so it gets an ID that no other node has. */
+static void data_set_check_aof_continuity(struct aof_load_result *result)
+{
+    bool has_gap = result->has_gap || (result->first_id[0] != '\0' &&
+                                          strcmp(result->first_id, last_file.stream.id) == 0 &&
+                                          result->first_offset > last_file.offset);
+    atomic_store(&aof_may_be_truncated,
+        has_gap || result->has_empty_base || (result->commands == 0 && data_set_count_keys() == 0));
+    if (!has_gap)
+        return;
+    memcpy(result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
+    log_write(LOG_WARNING,
+        "The replication offsets in the append-only file have a gap, so writes may be "
+        "missing. An incremental file may have been truncated or edited. A slotd "
+        "replica saves a copy of its data before it synchronizes with this node");
+}
+
 /* The position comes from the increments. The base's position counts only if no write follows. */
 static void data_set_note_aof_origin(const struct aof_load_result *result)
 {
@@ -566,11 +589,22 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
     reply_free(&loader.session.reply);
     *found = ok && result.found;
     if (*found) {
+        data_set_check_aof_continuity(&result);
         data_set_note_aof_origin(&result);
         log_write(LOG_NOTICE, "DB loaded from append only file: %.3f seconds, %lld commands",
             (double)(clock_monotonic_ms() - start) / 1000, (long long)result.commands);
     }
     return ok;
+}
+
+/* Without a checksum, only the file's size shows that a damaged byte was taken for the end marker. */
+static bool data_set_check_end(int64_t size, int64_t end, struct error *error)
+{
+    return end >= size || config_is(CONFIG_RDBCHECKSUM) ||
+           error_set(error,
+               "the RDB data ends at offset %lld, but %lld more bytes follow. The file may be "
+               "damaged; start with rdbchecksum yes to verify it",
+               (long long)end, (long long)(size - end));
 }
 
 bool data_set_read_rdb(
@@ -580,9 +614,10 @@ bool data_set_read_rdb(
     if (fd < 0)
         return error_set(error, "cannot open %s: %s", path, strerror(errno));
     int64_t start = clock_monotonic_ms();
-    data_set_begin_progress((int64_t)rdb_fd_size(fd));
-    bool ok =
-        data_set_load_rdb(fd, expired, replace, error) >= 0 || error_prefix(error, "%s", path);
+    int64_t size = (int64_t)rdb_fd_size(fd);
+    data_set_begin_progress(size);
+    int64_t end = data_set_load_rdb(fd, expired, replace, error);
+    bool ok = (end >= 0 && data_set_check_end(size, end, error)) || error_prefix(error, "%s", path);
     struct stat status = { 0 };
     fstat(fd, &status);
     close(fd);

@@ -284,7 +284,8 @@ static const char *rdb_copy_find_reason(const char *path, struct stat *status)
     if (is_newer && origin.aof == ORIGIN_AOF_OFF && origin.created >= data_set_named_time())
         return "was saved later, while the append-only file was disabled or incomplete";
     const char *reason = rdb_copy_compare_offsets(&origin, is_newer);
-    if (reason || !(is_newer || rdb_copy_was_aof_cut_since(modified_ms)))
+    if (reason ||
+        !(is_newer || data_set_aof_may_be_truncated() || rdb_copy_was_aof_cut_since(modified_ms)))
         return reason;
     /* The number of keys precedes each database, so with several, the whole file must be read. */
     if (!data_set_check_rdb(path, data_set_count_databases() > 1, &keys, &ignored))

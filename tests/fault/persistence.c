@@ -772,3 +772,79 @@ Test(persistence, failed_snapshot_stops_writes)
     node_expect(node, "PONG", "PING");
     node_expect(node, "OK", "SET k 2");
 }
+
+static void expect_copy_after_gap(bool emptied)
+{
+    struct node *primary = node_start("appendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    write_keys(primary, 0, 1000);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_text(primary, "BGREWRITEAOF");
+    wait_until(20000, !file_exists(node_path(primary, "appendonlydir/appendonly.aof.1.base.rdb")));
+    write_keys(primary, 1000, 10);
+    const char *path = aof_file(primary);
+    long size = emptied ? 0 : file_size(path);
+    write_keys(primary, 1010, 10);
+    node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 1000000");
+    wait_until(20000, strstr(node_text(primary, "BGREWRITEAOF"), "started") != NULL);
+    wait_until(
+        20000, strstr(file_read(node_path(primary, "appendonlydir/appendonly.aof.manifest"), NULL),
+                   "3.incr") != NULL);
+    wait_until(
+        20000, node_integer(primary, "INCR counter") > 0 &&
+                   file_size(node_path(primary, "appendonlydir/appendonly.aof.3.incr.aof")) > 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    file_truncate(path, size);
+    node_restart(primary);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect(strstr(node_text(replica, "INFO replication"), "last_copy_keys:1021"));
+}
+
+Test(persistence, damage_between_increments_makes_the_replica_save_a_copy, CASE_TEST)
+{
+    expect_copy_after_gap(true);
+    expect_copy_after_gap(false);
+}
+
+Test(persistence, damage_that_empties_the_aof_does_not_cost_the_rdb_file, CASE_TEST)
+{
+    struct node *node = node_start("save 3600 1\n");
+    write_keys(node, 0, 100);
+    node_stop(node);
+    struct node *other = node_start("appendonly yes\n");
+    node_kill(other);
+    file_copy(node_path(node, "dump.rdb"), node_path(other, "dump.rdb"));
+    cr_assert_eq(utime(node_path(other, "dump.rdb"), &(struct utimbuf){ 1, 1 }), 0);
+    folder_remove(node_path(other, "appendonlydir"));
+    file_write_text(node_path(other, "appendonly.aof"), "");
+    node_restart(other);
+    cr_expect(strstr(node_text(other, "INFO replication"), "last_copy_keys:100"));
+}
+
+Test(persistence, damage_at_the_end_of_a_base_is_no_torn_write, CASE_TEST)
+{
+    struct node *node = node_start("appendonly yes\naof-use-rdb-preamble no\n");
+    node_kill(node);
+    file_write_text(aof_file(node), "");
+    file_write_text(file_find(node_path(node, "appendonlydir"), ".base.aof"),
+        "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n*2\r\n$4");
+    cr_expect(strstr(node_expect_refusal(node, NULL), "in a base file"));
+}
+
+Test(persistence, damage_that_ends_an_rdb_file_early_is_refused_without_checksums, CASE_TEST)
+{
+    struct node *node = node_start("rdbchecksum no\nrepl-diskless-sync-delay 0\n");
+    node_expect(node, "OK", "SET damaged some-value");
+    struct node *replica = node_start("rdbchecksum no\nreplicaof 127.0.0.1 %d\n", node_port(node));
+    wait_until(
+        20000, node_in_sync(replica, node)); /* the EOF mark of a diskless sync is no damage */
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    size_t len;
+    char *data = file_read(node_path(node, "dump.rdb"), &len),
+         *key = memmem(data, len, "damaged", 7);
+    key[-2] = (char)0xff;
+    file_write(node_path(node, "dump.rdb"), data, len);
+    cr_expect(strstr(node_expect_refusal(node, NULL), "more bytes follow"));
+}
