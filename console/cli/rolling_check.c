@@ -248,11 +248,9 @@ int rolling_check_all_answer(struct cli *cli)
     if (!model_node_responds(model->nodes[lost]))
         text_print(
             state.text, sizeof state.text, "doesn't answer: %.200s", model->nodes[lost]->trouble);
-    int code =
-        cli_fail(cli, CLI_PROBLEM, "%s %s\nrolling needs all nodes: %s%.*s", name, state.text,
-            model->nodes[lost]->slot_count > 0 ? "slotctl check explains how to recover it"
-                                               : recovery_advise_return(model, lost).text,
-            (int)removal.len, removal.data);
+    int code = cli_fail(cli, CLI_PROBLEM,
+        "%s %s\nrolling needs all nodes: recover it as slotctl check advises%.*s", name, state.text,
+        (int)removal.len, removal.data);
     buffer_free(&removal);
     return code;
 }

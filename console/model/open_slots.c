@@ -8,6 +8,7 @@
 #include "console/model/open_slots.h"
 
 #include "common/text.h"
+#include "console/model/format.h"
 #include "console/model/migration_job.h"
 #include "console/model/recovery.h"
 
@@ -149,4 +150,22 @@ struct finding_text open_slots_describe_lost_target(
         node != MODEL_NOBODY ? finding_node_name(model, node).text : "the target of a move",
         node != MODEL_NOBODY ? "doesn't answer" : "is no longer in the cluster", target->operation);
     return text;
+}
+
+bool open_slots_fail_lost_target(const struct model *model, int target, struct error *error)
+{
+    struct slot_set slots = { { 0 } };
+    struct buffer ranges = { 0 };
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (open_slots_named_target(&model->slots[s]) == target ||
+            open_slots_lost_target(model, s) == target)
+            slot_set_add(&slots, s);
+    format_ranges(&slots, 20, &ranges);
+    error_set(error,
+        "%s doesn't answer, and may have the only copy of keys that were being moved to it. "
+        "Recover it as slotctl check advises, or give up these keys with slotctl fix slots-open "
+        "--accept-loss %.*s",
+        finding_node_name(model, target).text, (int)ranges.len, ranges.data);
+    buffer_free(&ranges);
+    return false;
 }

@@ -13,6 +13,7 @@
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_remove.h"
 
 struct rejoin {
     const struct model *model;
@@ -517,6 +518,21 @@ static bool plan_rejoin_check_node(const struct rejoin *rejoin)
     return true;
 }
 
+/* A member must be the node that an interrupted run has already added. */
+static bool plan_rejoin_check_member(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    int shard = model->nodes[rejoin->old]->shard;
+    int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
+        model->nodes[rejoin->node]->shard == shard)
+        return true;
+    return error_set(rejoin->error,
+        "%s is already a member of another shard. Check the address; if it is correct, run slotctl "
+        "remove %s",
+        finding_node_name(model, rejoin->node).text, model->nodes[rejoin->old]->id.text);
+}
+
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
     bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -532,7 +548,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
         return false;
     rejoin.taken = model_view_slots(&node->view, &node->id);
     if (node->view.line_count > 1 && (node->replica || !slot_set_is_empty(&rejoin.taken)))
-        return node->replica || plan_rejoin_replicas(&rejoin); /* it is back already */
+        return plan_rejoin_check_member(&rejoin) &&
+               (node->replica || plan_rejoin_replicas(&rejoin));
     int primary = plan_rejoin_find_primary(&rejoin);
     if (primary == MODEL_NOBODY)
         return error_set(error,
@@ -544,6 +561,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
         return false;
     if (primary == old)
         return plan_rejoin_with_slots(&rejoin);
-    return model_node_is_lost(model->nodes[primary]) ? plan_rejoin_for_primary(&rejoin, primary)
-                                                     : plan_rejoin_as_replica(&rejoin, primary);
+    if (model_node_is_lost(model->nodes[primary]))
+        return plan_rejoin_for_primary(&rejoin, primary);
+    return (accepts_loss || plan_remove_check_address(model, old, error)) &&
+           plan_rejoin_as_replica(&rejoin, primary);
 }

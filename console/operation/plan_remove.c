@@ -35,11 +35,7 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     char name[64];
     for (unsigned slot = 0; slot < SLOT_COUNT && model_node_is_lost(model->nodes[index]); slot++)
         if (open_slots_named_target(&model->slots[slot]) == index)
-            return error_set(error,
-                "%s doesn't answer, and may have the only copy of keys in slot %u, which was being "
-                "moved to it. Recover it as slotctl check advises, or give up these keys with "
-                "slotctl fix slots-open --accept-loss %u",
-                model_node_name(model, index, name, sizeof name), slot, slot);
+            return open_slots_fail_lost_target(model, index, error);
     int primary = plan_primary_of(model, index); /* a replica has these keys, too */
     if (!model_node_is_lost(model->nodes[index]) || primary == MODEL_NOBODY ||
         !model_node_is_lost(model->nodes[primary]))
@@ -90,6 +86,21 @@ static bool plan_remove_check_election(const struct model *model, int node, stru
                "Restore the connection to them first, or add --accept-loss if you know that they "
                "are down",
                finding_node_name(model, node).text, finding_node_name(model, primary).text);
+}
+
+bool plan_remove_check_address(const struct model *model, int old, struct error *error)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *member = model->nodes[i];
+        if (i != old && node_id_is_set(&member->id) && member->address.port != 0 &&
+            model_node_is_lost(member) && plan_remove_has_redis(model))
+            return error_set(error,
+                "%s is down and can't forget the old ID %s. With Redis, a shard can lose all its "
+                "keys if that member returns after the node has joined at its old address. Recover "
+                "or remove the member first, as slotctl check advises",
+                finding_node_name(model, i).text, model->nodes[old]->id.text);
+    }
+    return true;
 }
 
 bool plan_remove_check_members(const struct model *model, int node, struct error *error)

@@ -9,5 +9,7 @@
  * the address by then. The owner of these slots would then lose its keys. Also fails for a
  * replica that doesn't answer, and may have been elected by primaries that don't answer either. */
 bool plan_remove_check_members(const struct model *model, int node, struct error *error);
+/* The first of these checks for a node that rejoins with a new ID. */
+bool plan_remove_check_address(const struct model *model, int old, struct error *error);
 
 #endif

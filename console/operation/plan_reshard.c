@@ -86,14 +86,8 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
             plan_failover_advice(model, successor).text);
     }
     int lost = open_slots_lost_target(model, s);
-    if (lost != MODEL_NOBODY && !reshard->request->accepts_loss) {
-        return error_set(error,
-            "slot %u was being moved to %s, which is down and may have the only copy of some of "
-            "its keys. Recover that node as slotctl check advises, or give up these keys with "
-            "slotctl fix slots-open --accept-loss %u",
-            s, model_node_name(model, lost, name, sizeof name), s);
-    }
-    return true;
+    return lost == MODEL_NOBODY || reshard->request->accepts_loss ||
+           open_slots_fail_lost_target(model, lost, error);
 }
 
 /* The node from which the slot's keys come. An interrupted move may have made the target the owner

@@ -436,3 +436,22 @@ Test(console_nodes_conf, a_running_console_drops_its_dead_seed_once_that_is_remo
     kill(watch, SIGTERM);
     waitpid(watch, NULL, 0);
 }
+
+Test(console_nodes_conf, rejoining_needs_the_right_address_and_all_redis_members, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 1, "");
+    struct node *replica = cluster->nodes[2], *member = cluster->nodes[3];
+    int port = node_port(cluster->nodes[0]);
+    node_kill(member);
+    const char *id = restart_without_nodes_conf(replica);
+    cr_expect_eq(add_again(port, "node-down", "warning", id, cluster->nodes[1]), 1);
+    cr_expect(slotctl_printed("a member of another shard"), "%s", slotctl_output);
+    cr_expect_eq(add_again(port, "node-down", "warning", id, replica), 1);
+    cr_expect(slotctl_printed("can't forget the old ID"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling true", port), 1);
+    cr_expect(slotctl_printed("recover it as slotctl check advises"), "%s", slotctl_output);
+    node_restart(member);
+    wait_until(20000, node_in_sync(member, cluster->nodes[1]));
+    cr_expect_eq(add_again(port, "node-down", "warning", id, replica), 0, "%s", slotctl_output);
+}

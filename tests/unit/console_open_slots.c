@@ -327,3 +327,14 @@ Test(console_open_slots, prevent_planned_changes_of_their_nodes)
     fake_cluster_create(model, "0-76 78-5460", third);
     expect_plan_refused(plan_remove(model, node_at(7004), false, &plan, &error), &error, reason);
 }
+
+Test(console_open_slots, a_refusal_names_all_slots_of_a_lost_target)
+{
+    char first[200];
+    snprintf(
+        first, sizeof first, "0-5460 [77->-%s] [78->-%s]", fake_cluster_id(2), fake_cluster_id(2));
+    fake_cluster_create(model, first, "10923-16383");
+    fake_cluster_silence(model, 7003);
+    plan_move(77, node_at(7002), false);
+    cr_expect(strstr(error.text, "--accept-loss 77-78"), "%s", error.text);
+}
