@@ -159,6 +159,9 @@ static json_t *operation_about_empties(const struct plan *plan)
             plan->nodes[step->peer].slots_after == 0)
             json_object_set_new(ids, plan->nodes[step->peer].id.text, json_true());
     }
+    for (size_t i = 0; plan->kind == PLAN_REBALANCE && i < plan->node_count; i++)
+        if (plan->nodes[i].primary && plan->nodes[i].weight == 0)
+            json_object_set_new(ids, plan->nodes[i].id.text, json_true());
     return ids;
 }
 

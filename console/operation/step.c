@@ -9,6 +9,7 @@
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
+#include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include <event2/event.h>
 #include <stdlib.h>
@@ -302,6 +303,21 @@ void step_held_up(struct operation *operation, int64_t since)
     operation->held_up = ms > operation->held_up ? ms : operation->held_up;
 }
 
+/* A clause for the result if a node that was to be emptied has slots again; otherwise "". */
+static struct finding_text step_describe_refill(const struct operation *operation)
+{
+    struct finding_text text = { "" };
+    if (operation->plan.kind != PLAN_RESHARD && operation->plan.kind != PLAN_REBALANCE)
+        return text;
+    json_t *about = operation_about_plan(&operation->plan);
+    int node = operation_about_find_refilled(about, operation->options.model);
+    json_decref(about);
+    if (node != MODEL_NOBODY)
+        text_print(text.text, sizeof text.text, ", but %s still has slots",
+            finding_node_name(operation->options.model, node).text);
+    return text;
+}
+
 void step_end_succeeded(struct operation *operation)
 {
     struct format age, held_up, keys;
@@ -325,8 +341,9 @@ void step_end_succeeded(struct operation *operation)
                 operation->slots_skipped);
         if (!operation->has_uncounted)
             snprintf(with, sizeof with, " with %s", format_keys(&keys, operation->keys_done));
-        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s%s moved in %s%s%s", slots,
-            slots == 1 ? "" : "s", with, age.text, lost, noticed);
+        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s%s moved in %s%s%s%s", slots,
+            slots == 1 ? "" : "s", with, age.text, step_describe_refill(operation).text, lost,
+            noticed);
     } else {
         struct buffer summary = { 0 };
         plan_write_summary(&operation->plan, &summary);

@@ -55,3 +55,24 @@ Test(console_late_faults, a_move_fails_if_an_earlier_target_has_died, CASE_TEST)
     wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
     cr_expect_neq(status, 0, "%s", file_read(output, NULL));
 }
+
+/* The dashboard shows the same result line. */
+Test(console_late_faults, a_node_with_weight_0_must_stay_empty, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *empty = cluster_add_node(cluster, NULL);
+    const char *output = scratch_path("output");
+    int status, port = cluster_first_port(cluster);
+    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(empty)), 0, "%s", slotctl_output);
+    cluster_fill(cluster, "k", 3000);
+    int64_t keys = node_integer(cluster->nodes[1], "DBSIZE");
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes --rate 40 rebalance --weight %d=0.8,%d=0",
+                                  port, port, node_port(empty)));
+    wait_until(60000, node_integer(cluster->nodes[1], "DBSIZE") > keys);
+    node_expect(cluster->nodes[2], "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 16383 16383 NODE %s",
+        node_id(empty));
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect(status != 0 && strstr(file_read(output, NULL), "still has slots"), "%s",
+        file_read(output, NULL));
+}

@@ -322,7 +322,7 @@ static void rolling_command_meets_only_replicas(void)
     node_kill(primary);
     cr_expect_eq(slotctl("-p %d --yes rolling true", port), 1, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("remove"), "it may have the only copy: %s", slotctl_output);
-    cr_expect(slotctl_printed("check explains how to recover it"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("recover it as slotctl check advises"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_nodes, rolling_command_meets_only_replicas, VARIANT_TEST)
