@@ -1,5 +1,4 @@
-/* A connection is a state machine over a libevent bufferevent. hiredis formats the requests and
- * parses the answers.
+/* A connection is a state machine over a libevent bufferevent. hiredis parses the answers.
  *
  *   IDLE            no connection, and nothing to send
  *   PAUSING         waits before it connects (again)
@@ -194,7 +193,7 @@ static void node_fail_all(struct client_node *node, enum client_result result, c
 
 static void node_free_sent(const void *data, size_t len, void *bytes)
 {
-    redisFreeCommand(bytes);
+    free(bytes);
 }
 
 /* Large requests aren't copied. */
@@ -206,7 +205,7 @@ static void node_transmit(struct client_node *node, struct client_request *reque
             output, request->bytes, request->len, node_free_sent, request->bytes);
     } else {
         evbuffer_add(output, request->bytes, request->len);
-        redisFreeCommand(request->bytes);
+        free(request->bytes);
     }
     node->unsent_bytes -= request->len;
     request->bytes = NULL;

@@ -1,37 +1,38 @@
 #include "console/client/request.h"
 
 #include "common/memory.h"
+#include "common/resp.h"
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include <hiredis/hiredis.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { WHAT_WORD_MAX = (REQUEST_WHAT_MAX - 2) / 2 }; /* two words, a space and the NUL */
+enum { FRAMING_MAX = 16 };                           /* bytes that RESP adds to an argument */
 
 struct client_request *request_new(const struct bytes *argv, size_t argc)
 {
     struct client_request *request = memory_alloc_zeroed(1, sizeof *request);
-    const char **data = memory_alloc(argc * sizeof *data);
-    size_t *lens = memory_alloc(argc * sizeof *lens);
+    struct buffer command = { 0 };
+    size_t size = FRAMING_MAX;
     size_t what = 0;
     for (size_t i = 0; i < argc; i++) {
-        data[i] = argv[i].data != NULL ? argv[i].data : "";
-        lens[i] = argv[i].len;
+        const char *word = argv[i].data != NULL ? argv[i].data : "";
+        size += argv[i].len + FRAMING_MAX;
         if (i < 2 && !secret_words_has(argv, i)) {
-            size_t shown = strnlen(data[i], lens[i] < WHAT_WORD_MAX ? lens[i] : WHAT_WORD_MAX);
+            size_t shown = strnlen(word, MIN(argv[i].len, WHAT_WORD_MAX));
             if (i > 0)
                 request->what[what++] = ' ';
-            memcpy(request->what + what, data[i], shown);
+            memcpy(request->what + what, word, shown);
             what += shown;
         }
     }
-    int len = redisFormatCommandArgv(&request->bytes, (int)argc, data, lens);
-    if (len < 0)
-        abort();
-    request->len = (size_t)len;
+    buffer_reserve_exactly(&command, size);
+    resp_write_command(&command, argv, argc);
+    request->bytes = command.data;
+    request->len = command.len;
     secret_words_collect(argv, argc, &request->secrets);
-    free(data);
-    free(lens);
     return request;
 }
 
@@ -45,8 +46,7 @@ void request_hide_secrets(const struct client_request *request, redisReply *repl
 
 void request_free(struct client_request *request)
 {
-    if (request->bytes != NULL)
-        redisFreeCommand(request->bytes);
+    free(request->bytes);
     buffer_free(&request->secrets);
     free(request);
 }

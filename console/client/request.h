@@ -16,7 +16,7 @@ struct client_request {
     void (*done)(void *context, struct client_answer *answer); /* NULL: forgotten */
     void (*take)(void *context, struct bytes bytes);           /* NULL: hiredis reads the answer */
     void *context;
-    char *bytes; /* of hiredis; NULL when it was sent */
+    char *bytes; /* owned; NULL when it was sent */
     size_t len;
     int64_t limit_ms, deadline;
     int64_t sent_us;             /* 0: not sent */

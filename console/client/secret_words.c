@@ -63,8 +63,8 @@ static bool secret_words_follows_setuser(const struct bytes *words, size_t at)
 bool secret_words_has(const struct bytes *words, size_t at)
 {
     struct bytes word = words[at];
-    bool is_uri = word.len > 0 && memmem(word.data, word.len, "://", 3) != NULL &&
-                  memchr(word.data, '@', word.len) != NULL;
+    bool is_uri = word.len > 0 && memchr(word.data, '@', word.len) != NULL &&
+                  memmem(word.data, word.len, "://", 3) != NULL;
     bool is_rule = (word.len > 1 && memchr("><#!", word.data[0], 4) != NULL) || /* >word */
                    (secret_words_follows_setuser(words, at) && secret_words_has_rule(word));
     bool has_user = at > 1 && (bytes_is(words[at - 2], "AUTH") || bytes_is(words[at - 2], "AUTH2"));
