@@ -82,7 +82,7 @@ struct aof_load_result {
     char first_id[JOURNAL_ID_LEN + 1];
     int64_t first_offset;
     bool has_gap;        /* an increment begins later in a stream than the previous one ends */
-    bool has_empty_base; /* its size is 0, which is valid without an RDB preamble */
+    bool has_empty_base; /* it is from a rewrite, and has 0 bytes */
 };
 
 /* Whether there are files to load. Blocks. */

@@ -506,7 +506,7 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_files *files,
             atomic_store(&aof->base_size, in.size);
             result->last_write = result->stream_end = 0;
             result->first_id[0] = result->stream_id[0] = '\0';
-            result->has_empty_base = in.size == 0;
+            result->has_empty_base = in.size == 0 && file->seq > 1;
         } else {
             result->stream_end += in.size;
         }

@@ -533,7 +533,8 @@ static void data_set_check_aof_continuity(struct aof_load_result *result)
                                           strcmp(result->first_id, last_file.stream.id) == 0 &&
                                           result->first_offset > last_file.offset);
     atomic_store(&aof_may_be_truncated,
-        has_gap || result->has_empty_base || (result->commands == 0 && data_set_count_keys() == 0));
+        has_gap || result->has_empty_base ||
+            (result->commands == 0 && last_file.offset <= 0 && data_set_count_keys() == 0));
     if (!has_gap)
         return;
     memcpy(result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
@@ -600,7 +601,8 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
 /* Without a checksum, only the file's size shows that a damaged byte was taken for the end marker. */
 static bool data_set_check_end(int64_t size, int64_t end, struct error *error)
 {
-    return end >= size || config_is(CONFIG_RDBCHECKSUM) ||
+    enum { EOF_MARK_LEN = 40 }; /* redis-cli --rdb leaves it in a file that it writes to a pipe */
+    return end >= size || size - end == EOF_MARK_LEN || config_is(CONFIG_RDBCHECKSUM) ||
            error_set(error,
                "the RDB data ends at offset %lld, but %lld more bytes follow. The file may be "
                "damaged; start with rdbchecksum yes to verify it",

@@ -65,7 +65,7 @@ struct data_set_stream data_set_aof_stream(void);
 /* Where the last write of that file ends; the offset of its base if there is no
  * write after that. Any thread. */
 int64_t data_set_aof_last_write(void);
-/* Whether that file has a gap, a base of 0 bytes, or neither keys nor commands. Any thread. */
+/* Whether that file has a gap, a rewritten base of 0 bytes, or no sign of any write. Any thread. */
 bool data_set_aof_may_be_truncated(void);
 /* Whether the data and its replication offset are from another server's RDB file, and this node has
  * since neither had a stream from a primary nor served as one. Any thread. */

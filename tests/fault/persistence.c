@@ -844,7 +844,26 @@ Test(persistence, damage_that_ends_an_rdb_file_early_is_refused_without_checksum
     size_t len;
     char *data = file_read(node_path(node, "dump.rdb"), &len),
          *key = memmem(data, len, "damaged", 7);
+    file_append(node_path(node, "dump.rdb"), scratch_printf("%040d", 0), 40);
+    node_restart(node);
+    node_kill(node);
     key[-2] = (char)0xff;
     file_write(node_path(node, "dump.rdb"), data, len);
     cr_expect(strstr(node_expect_refusal(node, NULL), "more bytes follow"));
+}
+
+Test(persistence, damage_is_not_suspected_after_deletions, CASE_TEST)
+{
+    struct node *node = node_start("appendonly yes\naof-use-rdb-preamble no\n");
+    node_expect(node, "OK", "SET key value");
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "1", "DEL key");
+    cr_assert_eq(utime(node_path(node, "dump.rdb"), &(struct utimbuf){ 1, 1 }), 0);
+    for (int start = 0; start < 2; start++) {
+        node_kill(node);
+        node_restart(node);
+        cr_expect_null(strstr(node_text(node, "INFO replication"), "dump.rdb.replaced"));
+        node_text(node, "BGREWRITEAOF");
+        wait_until(20000, !file_exists(node_path(node, "appendonlydir/appendonly.aof.1.base.aof")));
+    }
 }
