@@ -319,5 +319,5 @@ void restore_decide_on_key(
     else if (current == FINGERPRINT_UNKNOWN || original == FINGERPRINT_UNKNOWN)
         keys->skip_reason = "slotctl can't tell whether it has changed";
     else
-        keys->skip_reason = "it appears to have changed";
+        keys->skip_reason = "it has changed, or was restored just before the interruption";
 }

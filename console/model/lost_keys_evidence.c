@@ -63,7 +63,7 @@ int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct
 bool lost_keys_has_inherited_refill(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    /* The backlog of a direct successor can bring a node with an empty file up to date. */
+    /* A successor's backlog can bring a node with an empty file up to date. So the node must have been a primary again, and have served a full sync. */
     if (node->shard < 0 || seen->is_replica || strcmp(node->figures.replid2, seen->replid) == 0)
         return false;
     const struct model_shard *shard = &model->shards[node->shard];
@@ -72,7 +72,8 @@ bool lost_keys_has_inherited_refill(
         if (seen == &former->last_seen)
             return former != node && finding_has_figures(former) && former->figures.link_up &&
                    strcmp(former->figures.replid, node->figures.replid) == 0 &&
-                   strcmp(former->run_id, seen->run_id) != 0 && recovery_started_empty(former);
+                   strcmp(former->run_id, seen->run_id) != 0 && recovery_started_empty(former) &&
+                   former->figures.full_syncs > 0;
     }
     return false;
 }

@@ -161,6 +161,8 @@ bool open_slots_fail_lost_target(const struct model *model, int target, struct e
             open_slots_lost_target(model, s) == target)
             slot_set_add(&slots, s);
     format_ranges(&slots, 20, &ranges);
+    if (ranges.len > 0 && ranges.data[ranges.len - 1] == '.') /* fix names the remaining slots */
+        ranges.len -= sizeof ",..." - 1;
     error_set(error,
         "%s doesn't answer, and may have the only copy of keys that were being moved to it. "
         "Recover it as slotctl check advises, or give up these keys with slotctl fix slots-open "
