@@ -1,5 +1,5 @@
 /* A node may crash after the last request of its step, and return with older data or not at all. So
- * an operation that has moved keys or promoted a replica polls the nodes once more before it reports
+ * an operation that has moved keys or has promoted or refilled a replica polls the nodes once more before it reports
  * success. */
 #include "console/client/client.h"
 #include "console/model/model.h"
@@ -36,6 +36,14 @@ static const char *step_finish_find_fault(
                                             : step_finish_find_restart(operation, step->node);
 }
 
+/* The step that refills a replica after a repair has emptied it; or NULL. */
+static const struct plan_step *step_finish_find_resync(const struct plan *plan)
+{
+    return plan->kind == PLAN_REPAIR && plan_find_step(plan, PLAN_RESET) != NULL
+               ? plan_find_step(plan, PLAN_SYNC)
+               : NULL;
+}
+
 static void step_finish_poll(struct operation *operation);
 
 static void step_finish_decide(struct operation *operation)
@@ -45,6 +53,8 @@ static void step_finish_decide(struct operation *operation)
     /* A primary that was to hand over all its writes. After a restart, it may still count as lost. */
     int node =
         failover != NULL && plan->mode == PLAN_FAILOVER_PLAIN ? failover->peer : PLAN_NO_NODE;
+    if (step_finish_find_resync(plan) != NULL)
+        node = step_finish_find_resync(plan)->peer;
     if (!step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds,
             step_node_index(operation, node))) {
         step_later(operation, LOOK_MS, step_finish_decide);
@@ -77,7 +87,8 @@ static void step_finish_poll(struct operation *operation)
 void step_finish(struct operation *operation)
 {
     if (plan_find_step(&operation->plan, PLAN_FAILOVER_STEP) == NULL &&
-        plan_find_step(&operation->plan, PLAN_MOVE) == NULL) {
+        plan_find_step(&operation->plan, PLAN_MOVE) == NULL &&
+        step_finish_find_resync(&operation->plan) == NULL) {
         step_end_succeeded(operation);
         return;
     }

@@ -76,3 +76,24 @@ Test(console_late_faults, a_node_with_weight_0_must_stay_empty, CASE_TEST)
     cr_expect(status != 0 && strstr(file_read(output, NULL), "still has slots"), "%s",
         file_read(output, NULL));
 }
+
+Test(console_late_faults, a_forced_sync_keeps_the_keys_if_the_primary_is_restarted, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "maxmemory-policy noeviction\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *output = scratch_path("output");
+    int status, port = node_port(replica);
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 100");
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes rolling --at %d --full-sync %d true",
+                                  node_port(primary), port, port));
+    wait_until(60000, node_integer(replica, "DBSIZE") == 0 &&
+                          strstr(node_text(primary, "INFO replication"), "wait_bgsave") != NULL);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect_neq(status, 0, "%s", file_read(output, NULL));
+    node_expect(primary, "100", "DBSIZE");
+}
