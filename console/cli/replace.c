@@ -147,6 +147,14 @@ static int replace_remove(struct replacement *replacement)
             "run CONFIG RESETSTAT on it and continue; otherwise keep the old node, and fail over "
             "to it if the new one has become the primary",
             finding_node_name(model, new_node).text, finding_node_name(model, old).text);
+    if (new_node != MODEL_NOBODY && !replacement->accepts_loss && model->nodes[new_node]->replica &&
+        model->nodes[new_node]->no_failover && !model->nodes[old]->no_failover &&
+        !model_node_is_lost(model->nodes[old]) && model->nodes[old]->replica)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s was not removed, because %s wouldn't take over automatically. Run CONFIG SET "
+            "cluster-replica-no-failover no on the new node and continue, or add --accept-loss if "
+            "the setting is intended",
+            finding_node_name(model, old).text, finding_node_name(model, new_node).text);
     return plan_remove(model, old, replacement->accepts_loss, &plan, &error)
                ? cli_plan_run(cli, &plan)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
@@ -302,7 +310,7 @@ static int replace_check(struct replacement *replacement)
         if (code == CLI_DONE && new_node != MODEL_NOBODY && model->nodes[new_node]->no_failover)
             cli_announce(cli,
                 "warning: %s has cluster-replica-no-failover enabled, possibly by an interrupted "
-                "run. Disable it after this command, or the node won't take over automatically",
+                "run. Disable it once the node is in sync, or it won't take over automatically",
                 finding_node_name(model, new_node).text);
         return code;
     }

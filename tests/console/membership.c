@@ -805,3 +805,16 @@ Test(console_membership, keys_that_only_a_leaving_node_has_saved_are_saved_again
     slotctl("-p %d rebalance --weight %d=0 --dry-run", port, port);
     cr_expect(slotctl_printed("Run BGSAVE on each target"), "%s", slotctl_output);
 }
+
+Test(console_membership, replace_keeps_the_only_replica_that_can_be_elected, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    struct node *old = cluster->nodes[1], *barred = cluster->nodes[2];
+    const char *replace = scratch_printf(
+        "-p %d --yes replace %d %s", node_port(barred), node_port(old), node_address(barred));
+    node_expect(barred, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    cr_expect(
+        slotctl("%s", replace) == 1 && slotctl_printed("was not removed"), "%s", slotctl_output);
+    node_expect(barred, "OK", "CONFIG SET cluster-replica-no-failover no");
+    cr_expect_eq(slotctl("%s", replace), 0, "%s", slotctl_output);
+}
