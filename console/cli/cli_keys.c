@@ -692,6 +692,44 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
             format_keys(&count, again.existing.count));
 }
 
+/* How often the node has run FLUSHALL or FLUSHDB; -1: it doesn't say. */
+static int64_t cli_keys_count_flushes(struct cli *cli, struct cli_node *node)
+{
+    static const char *const fields[] = { "\ncmdstat_flushall:calls=", "\ncmdstat_flushdb:calls=" };
+    struct bytes argv[] = { BYTES("INFO"), BYTES("commandstats") };
+    if (!cli_node_ask(cli, node, argv, 2) || node->reply->type != REDIS_REPLY_STRING)
+        return -1;
+    int64_t count = 0;
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        const char *at = strstr(node->reply->str, fields[i]);
+        count += at != NULL ? (uint32_t)strtoul(at + strlen(fields[i]), NULL, 10) : 0;
+    }
+    return count;
+}
+
+/* Stores the count of each primary in `counts`, by node ID, and fails if one has increased. */
+static void cli_keys_check_flushes(struct cli_keys *keys, json_t *counts)
+{
+    const struct model *model = keys->cli->model;
+    for (int i = 0; i < (int)model->node_count && keys->failure[0] == '\0'; i++) {
+        if (model->nodes[i]->slot_count == 0 || model_node_is_lost(model->nodes[i]))
+            continue;
+        struct cli_node node = { .id = model->nodes[i]->id, .address = model->nodes[i]->address };
+        struct error failure;
+        error_set(&failure,
+            "a client has flushed %s in this cluster, which may have deleted keys that were "
+            "already copied",
+            finding_node_name(model, i).text);
+        int64_t count = cli_keys_count_flushes(keys->cli, &node);
+        const json_t *before = json_object_get(counts, node.id.text);
+        if (before != NULL && count > json_integer_value(before))
+            cli_keys_keep_failure(keys, failure.text);
+        else if (count >= 0)
+            json_object_set_new(counts, node.id.text, json_integer(count));
+        freeReplyObject(node.reply);
+    }
+}
+
 bool cli_keys_write_all(
     struct cli_keys *keys, void (*write)(void *context, struct cli_keys *keys), void *context)
 {
@@ -702,6 +740,8 @@ bool cli_keys_write_all(
     keys->interrupt = &interrupt;
     keys->cli->operating = true; /* it stops cleanly after a signal */
     cli_keys_note_owners(keys, owners);
+    json_t *flushes = json_object();
+    cli_keys_check_flushes(keys, flushes);
     write(context, keys);
     for (int i = 0; cli_keys_finish(keys) && cli_keys_find_failovers(keys, owners, &slots); i++) {
         cli_keys_note_owners(keys, owners);
@@ -710,6 +750,8 @@ bool cli_keys_write_all(
         else
             cli_keys_keep_failure(keys, "there were too many failovers");
     }
+    cli_keys_check_flushes(keys, flushes);
+    json_decref(flushes);
     keys->cli->operating = false;
     keys->interrupt = NULL;
     cli_interrupt_release(&interrupt);

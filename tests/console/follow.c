@@ -766,3 +766,17 @@ Test(console_follow, writes_during_a_repeat_are_copied, CASE_TEST)
     expect_end(0, "has all writes");
     node_expect(target->nodes[1], "late", "GET {a}");
 }
+
+Test(console_follow, fails_when_the_cluster_is_flushed, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "OK", "SET a 1");
+    start_import(source, "");
+    wait_until_following();
+    node_expect(source, "OK", "SET b 1");
+    wait_until(30000, cluster_count_keys(target) == 2);
+    node_expect(target->nodes[0], "OK", "FLUSHALL");
+    kill(import, SIGUSR1);
+    expect_end(1, "a client has flushed");
+}
