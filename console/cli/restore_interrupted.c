@@ -214,7 +214,7 @@ int restore_continue(struct restore *restore)
     }
     if (restore->replace && restore->note == NULL)
         restore_warn_of_other_nodes(restore, line.data);
-    if (restore->replace && restore->note == NULL && entries.damaged != 0)
+    if (restore->replace && restore->note == NULL)
         code = restore_check_damaged(restore);
     if (restore->replace && entries.error.text[0] != '\0')
         code = cli_fail(cli, CLI_PROBLEM,

@@ -119,6 +119,9 @@ static struct operation_file_name operation_file_name_attachment(unsigned number
     return name;
 }
 
+/* Exists from the renaming of a damaged file until operation_file_set_damaged_aside reports it. */
+static const char operation_file_unreported[] = ".unreported-damage";
+
 /* Renames a file that can't be read, unless another process has it locked. `told` describes this
  * file, or all of them if it already has a text. */
 static void operation_file_set_aside(int folder, unsigned number, struct error *told)
@@ -129,8 +132,10 @@ static void operation_file_set_aside(int folder, unsigned number, struct error *
     snprintf(aside, sizeof aside, "%u.damaged", number);
     bool is_renamed =
         (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0;
-    if (is_renamed)
+    if (is_renamed) {
         unlinkat(folder, operation_file_name_attachment(number).text, 0);
+        mknodat(folder, operation_file_unreported, S_IFREG | 0600, 0);
+    }
     if (is_renamed && told->text[0] != '\0')
         error_set(told,
             "several operations can't be resumed, because their files are damaged; the files were "
@@ -289,6 +294,9 @@ void operation_file_set_damaged_aside(struct error *told)
     int folder = operation_file_enter_folder(&error);
     if (folder >= 0) {
         operation_file_scan(folder, &entries, told);
+        if (unlinkat(folder, operation_file_unreported, 0) == 0 && told->text[0] == '\0')
+            error_set(
+                told, "the file of an earlier operation was damaged (see operations/*.damaged)");
         close(folder);
     }
     operation_file_free_all(&entries);

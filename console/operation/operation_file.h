@@ -105,7 +105,7 @@ struct operation_entries {
 /* Reads all files. A folder that doesn't exist is not an error. */
 void operation_file_read_all(struct operation_entries *entries);
 void operation_file_free_all(struct operation_entries *entries);
-/* Renames the files that can't be read. `told` names them; it is empty if none was renamed. */
+/* Renames the files that can't be read. `told` names them, or mentions those that other operations have renamed since the last call; it is empty if there are none. */
 void operation_file_set_damaged_aside(struct error *told);
 /* Removes the file, unless the operation runs. */
 bool operation_file_remove(unsigned number, struct error *error);

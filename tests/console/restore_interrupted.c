@@ -150,6 +150,11 @@ Test(console_restore_interrupted, a_restore_whose_file_is_damaged_does_not_start
     node_expect(node, "newer", "GET key");
     cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
     node_expect(node, "saved", "GET key");
+
+    shell_run(5000, NULL, "umask 077; echo '{' > $XDG_STATE_HOME/slotctl/operations/9");
+    slotctl("-p %d --yes restore %s --missing", port, scratch_path("b"));
+    cr_expect(slotctl_printed("9.damaged"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
 }
 
 static void resumed_restore_leaves_newer_writes(void)
