@@ -123,6 +123,8 @@ static const char *const info_texts[] = {
     "loaded_replid",
     "last_copy_file",
     "last_copy_replid",
+    "data_origin",
+    "aof_enabled_at_restart",
     "maxmemory_policy",
     "errorstat_NOREPLICAS",
     "tls_cluster_transition",
@@ -326,6 +328,8 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
         (bytes_is(value, "nothing") ||
             (bytes_is(value, "aof") && reply_field_number(info, "loaded_keys", -1) == 0));
     build_read_replid(info, "last_copy_replid", figures->copy_replid);
+    build_read_replid(info, "data_origin", figures->origin);
+    figures->restarts_without_aof = reply_field_number(info, "aof_enabled_at_restart", 1) == 0;
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(
             figures->busy_script, sizeof figures->busy_script, "%.*s", (int)value.len, value.data);

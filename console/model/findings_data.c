@@ -382,6 +382,27 @@ static bool findings_has_holder(const struct model *model, int primary)
     return false;
 }
 
+/* CONFIG SET has enabled the append-only file, and nothing else saves the keys. */
+static void findings_add_temporary_aof(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    struct format keys;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s may come back without its %s after a restart: appendonly was enabled at run time, and "
+        "RDB snapshots are disabled",
+        finding_node_name(model, index).text, format_keys(&keys, node->figures.keys));
+    finding->once = true;
+    if (node->figures.lacks_config_file)
+        finding_advise(finding, "make sure that the command that starts it has --appendonly yes");
+    else
+        finding_advise(finding, "make sure that neither its command line nor an included file sets "
+                                "appendonly no, and run CONFIG REWRITE on it");
+    /* Without a configuration file, nothing shows that the advice has been followed. */
+    if (node->figures.lacks_config_file || setting_evicts_any_key(&node->settings))
+        finding->severity = FINDING_NOTE;
+}
+
 static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -395,10 +416,18 @@ static void findings_find_unsaved(
         const struct model_node *node = model->nodes[i];
         bool is_uncertain = node->figures.aof == MODEL_AOF_UNCERTAIN &&
                             setting_saving(&node->settings, false) == MODEL_SAVES_NOTHING;
+        bool is_temporary = node->figures.aof == MODEL_AOF_COMPLETE &&
+                            node->figures.restarts_without_aof &&
+                            setting_saving(&node->settings, false) == MODEL_SAVES_NOTHING;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
-            node->figures.keys <= 0 || !(is_uncertain || recovery_saves_nothing(node)) ||
+            node->figures.keys <= 0 ||
+            !(is_uncertain || is_temporary || recovery_saves_nothing(node)) ||
             findings_has_holder(model, i))
             continue;
+        if (is_temporary) {
+            findings_add_temporary_aof(row, model, findings, i);
+            continue;
+        }
         bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
         struct finding *finding = finding_add(findings, row, model, i,
             "%s %s lose %s in a restart: %s", finding_node_name(model, i).text,

@@ -196,8 +196,7 @@ static int64_t lost_keys_count_left(
                           node->figures.backlog_start == node->figures.second_offset;
     bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
                        recovery_started_empty(node) && has_no_history;
-    return is_refilled || lost_keys_has_inherited_refill(model, seen, node) ? 0
-                                                                            : node->figures.keys;
+    return is_refilled || lost_keys_has_started_over(model, seen, node) ? 0 : node->figures.keys;
 }
 
 /* The primary's own sighting with slots, or that of the node that it was seen to replicate; NULL:
@@ -230,7 +229,7 @@ static const struct model_last_seen *lost_keys_find_before_move(
         return NULL;
     double expected = (double)seen->keys * MIN(primary->slot_count, seen->slots) / seen->slots;
     bool has_loaded_nothing =
-        recovery_started_empty(primary) ||
+        recovery_started_empty(primary) || lost_keys_has_started_over(model, seen, primary) ||
         (primary->figures.second_offset > 0 && primary->figures.loaded_keys == 0);
     /* Two failovers alone make the same process look like another one. */
     double few = strcmp(seen->run_id, primary->run_id) == 0 ? 1 : expected / FEW_OF;
@@ -303,15 +302,27 @@ static bool lost_keys_has_received(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     if ((!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
-        lost_keys_has_inherited_refill(model, seen, node))
+        lost_keys_has_started_over(model, seen, node))
         return false;
     return lost_keys_is_same_process(seen, node) ||
            lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
            lost_keys_has_loaded(model, seen, node);
 }
 
-/* Whether clients have deleted nearly all keys of some shard, which means that they flushed the
- * cluster. Half of them may also go through expiry, or in normal use. */
+/* Whether a primary has kept running with most of its keys, so the whole cluster wasn't flushed. */
+static bool lost_keys_any_is_intact(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica && lost_keys_has_answered(node) &&
+            lost_keys_is_same_process(&node->last_seen, node) && node->last_seen.keys > FEW &&
+            2 * node->figures.keys > node->last_seen.keys)
+            return true;
+    }
+    return false;
+}
+
+/* Whether clients seem to have flushed the cluster: they have deleted nearly all keys of some shard, and no other is intact. Half of the keys may also go through expiry, or in normal use. */
 static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -320,7 +331,7 @@ static bool lost_keys_was_flushed(const struct model *model)
         if (seen != NULL && lost_keys_has_shrunk(model, seen, node, FEW) &&
             10 * node->figures.keys < lost_keys_count_unexpired(model, seen) &&
             lost_keys_has_received(model, seen, node))
-            return true;
+            return !lost_keys_any_is_intact(model);
     }
     return false;
 }
@@ -441,7 +452,7 @@ static bool lost_keys_any_has_emptied(const struct model *model)
         if (!node->replica && lost_keys_has_answered(node) &&
             lost_keys_is_same_process(&node->last_seen, node) &&
             node->last_seen.keys > MAX(FEW, 10 * node->figures.keys))
-            return true;
+            return !lost_keys_any_is_intact(model);
     }
     return false;
 }
@@ -635,7 +646,7 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
-    else if (lost_keys_has_inherited_refill(model, seen, node))
+    else if (!restarted && uptime > unseen && lost_keys_has_started_over(model, seen, node))
         text_print(text.text, sizeof text.text,
             "took over from a primary that had been restarted without them");
     else if (!seen->is_replica && strcmp(seen->run_id, node->run_id) == 0)

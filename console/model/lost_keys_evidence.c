@@ -60,7 +60,8 @@ int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct
                : -1;
 }
 
-bool lost_keys_has_inherited_refill(
+/* Whether the primary that was seen has restarted, and is in sync with this successor although it has loaded no keys, either from a file or in a full sync. */
+static bool lost_keys_has_inherited_refill(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     /* A successor's backlog can bring a node with an empty file up to date. So the node must have been a primary again, and have served a full sync. */
@@ -76,4 +77,22 @@ bool lost_keys_has_inherited_refill(
                    former->figures.full_syncs > 0;
     }
     return false;
+}
+
+/* Redis and Valkey don't pass the ID on, and a node from another shard has its own. */
+static bool lost_keys_has_new_origin(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_last_seen *own = &node->last_seen;
+    const char *origin = node->figures.origin;
+    return origin[0] != '\0' && own->wall != 0 && strcmp(own->replid, seen->replid) == 0 &&
+           bytes_start_with(bytes_of(seen->version), BYTES("slotd")) &&
+           strcmp(origin, seen->origin) != 0 && strcmp(origin, own->origin) != 0;
+}
+
+bool lost_keys_has_started_over(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    return lost_keys_has_new_origin(seen, node) ||
+           lost_keys_has_inherited_refill(model, seen, node);
 }

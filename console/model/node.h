@@ -110,7 +110,10 @@ struct model_figures {
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     bool rewrite_failed;                   /* the last rewrite of the AOF, which is enabled */
-    bool lacks_config_file;                /* what CONFIG SET changes is lost in a restart */
+    /* A random ID that slotd gives a shard's data when its primary starts empty; or empty. */
+    char origin[41];
+    bool restarts_without_aof; /* unless its configuration was edited; only slotd reports it */
+    bool lacks_config_file;    /* what CONFIG SET changes is lost in a restart */
     enum model_aof aof;
     int64_t saves;                     /* RDB files written since its start; -1: it doesn't say */
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
@@ -206,7 +209,7 @@ struct model_last_seen {
     char version[MODEL_VERSION_MAX];
     int64_t keys, expires, average_ttl, unsaved_changes, saved_at; /* as in model_figures */
     unsigned highest_database;                                     /* with keys */
-    char replid[41], replid2[41];
+    char replid[41], replid2[41], origin[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */

@@ -58,6 +58,8 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
     text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
+    const char *origin = json_string_value(json_object_get(json, "origin"));
+    text_print(seen.origin, sizeof seen.origin, "%s", origin != NULL ? origin : "");
     const char *address = json_string_value(json_object_get(json, "address"));
     text_print(seen.address, sizeof seen.address, "%s", address != NULL ? address : "");
     text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
@@ -127,7 +129,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i}",
+                         "s:i,s:I,s:i,s:s}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -139,7 +141,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    last_seen_has_surplus(model, node), "is_split", now.is_split, "is_refilled",
                    now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
                    (json_int_t)figures->saved_at, "highest_database",
-                   (int)capacity_highest_database(node))) == 0;
+                   (int)capacity_highest_database(node), "origin", figures->origin)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

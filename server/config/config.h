@@ -391,6 +391,10 @@ void config_report_ignored(config_report_fn *report);
  * new ones are added at the end. The new file is complete on the disk before it replaces the old
  * one. defaults: directives with their default values are added, too. */
 bool config_rewrite(bool defaults, struct error *error);
+/* Records that a restart would use the current values, as after a start or config_rewrite. */
+void config_note_startup_values(void);
+/* The value of appendonly at that time. Any thread. */
+bool config_starts_with_aof(void);
 
 /* The `user` lines that were read: "user NAME RULE ...", each with a line end, quoted as
  * words_split expects. The ACLs interpret them. */

@@ -10,6 +10,7 @@
 #include "common/memory.h"
 #include "common/path.h"
 #include "common/words.h"
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -136,6 +137,18 @@ static void config_append_missing(struct survey *survey, bool defaults, struct b
     buffer_append(out, survey->users.data, survey->users.len);
 }
 
+static atomic_bool starts_with_aof; /* any thread */
+
+void config_note_startup_values(void)
+{
+    atomic_store(&starts_with_aof, config_is(CONFIG_APPENDONLY));
+}
+
+bool config_starts_with_aof(void)
+{
+    return atomic_load(&starts_with_aof);
+}
+
 bool config_rewrite(bool defaults, struct error *error)
 {
     const char *path = config_path();
@@ -152,6 +165,8 @@ bool config_rewrite(bool defaults, struct error *error)
         config_append_missing(&survey, defaults, &new);
         done = config_file_replace(path, buffer_bytes(&new), error);
     }
+    if (done)
+        config_note_startup_values();
     config_change_unlock();
     buffer_free(&old);
     buffer_free(&new);

@@ -251,6 +251,7 @@ static void persistence_log_recovery(void)
 bool persistence_load(bool is_replica, struct error *error)
 {
     bool uses_aof = config_is(CONFIG_APPENDONLY), has_aof = false, has_dump = false;
+    config_note_startup_values();
     if (uses_aof && !aof_lock(aof, error))
         return false;
     persistence_remove_rests();
@@ -404,7 +405,9 @@ static void persistence_info(struct buffer *out)
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");
+    buffer_printf(out, "data_origin:%s\r\n", origin.text);
     buffer_printf(out, "aof_enabled:%d\r\n", info.on);
+    buffer_printf(out, "aof_enabled_at_restart:%d\r\n", config_starts_with_aof());
     buffer_printf(out, "aof_rewrite_in_progress:%d\r\n", atomic_load(&rewriting));
     buffer_printf(out, "aof_rewrite_scheduled:%d\r\n", info.rewrite_scheduled_first);
     buffer_printf(out, "aof_last_rewrite_time_sec:%lld\r\n", (long long)info.last_rewrite_seconds);

@@ -116,6 +116,8 @@ static const struct field persistence[] = {
     { "loaded_flush_time", NULL },
     { "changes_since_load", NULL },
     { "provisional_origin", NULL },
+    { "data_origin", NULL },
+    { "aof_enabled_at_restart", NULL },
     { "aof_enabled", NULL },
     { "aof_rewrite_in_progress", NULL },
     { "aof_rewrite_scheduled", NULL },

@@ -771,3 +771,33 @@ Test(loss_reports, new_keys_and_a_failover_do_not_hide_an_empty_restart, CASE_TE
     wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
     cr_expect(slotctl_finds(seed, "keys-lost", "warning", "100 of 100 keys"), "%s", slotctl_output);
 }
+
+Test(loss_reports, neither_a_second_restart_nor_a_flush_elsewhere_hides_a_loss, CASE_TEST)
+{
+    cluster = cluster_start(3, 0, "save 3600 1\n");
+    struct node *node = cluster->nodes[0];
+    const char *seed = scratch_printf("-p %d", node_port(node));
+    cluster_fill(cluster, "old", KEYS);
+    slotctl("%s check", seed);
+    node_kill(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    cluster_fill(cluster, "{06S}new", KEYS);
+    node_stop(node);
+    node_restart(node);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(cluster->nodes[1], "OK", "FLUSHALL");
+    cr_expect(
+        slotctl_finds(seed, "keys-lost", "warning", "shard A has lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, an_aof_that_a_restart_would_ignore_is_a_warning, CASE_TEST)
+{
+    struct node *node = node_start_owner("maxmemory-policy noeviction\n");
+    node_expect(node, "OK", "SET key 1");
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    expect_found(node_port(node), "nothing-saved", "warning", "enabled at run time");
+    node_expect(node, "OK", "CONFIG REWRITE");
+    cr_expect_not(
+        slotctl_finds(scratch_printf("-p %d", node_port(node)), "nothing-saved", "warning", ""));
+}
