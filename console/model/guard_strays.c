@@ -108,6 +108,13 @@ bool guard_check_inherits_moves(
             (!slot_set_has(&known, its->moves[i].slot) ||
                 guard_may_miss_election(model, &its->moves[i])))
             return guard_fail_open(model, primary, its->moves[i].slot, error);
+    /* Redis 7.0 ignores a new owner of a slot that it imports, and then reports CLUSTERDOWN. */
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &model->slots[s];
+        if (slot->owner == primary && slot->importing_at != MODEL_NOBODY &&
+            !model_node_is_slotd(model->nodes[slot->importing_at]))
+            return guard_fail_open(model, primary, s, error);
+    }
     return true;
 }
 

@@ -97,6 +97,14 @@ static void step_slot_on_source_told(
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
 }
 
+static void step_slot_on_withdrawn(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    slot->closed = reply_is_ok(reply);
+    step_move_slot_failed(slot, operation->move->source, "SETSLOT MIGRATING", slot->failure);
+}
+
 /* A source that isn't the owner, because keys were left behind there, runs MIGRATE only for a slot
  * that it imports. It is told the owner first: while a slot was importing, Redis ignores that a
  * replica has taken over from its owner, and then knows no owner at all. */
@@ -112,8 +120,14 @@ static void step_slot_on_migrating(
         slot->source_imports = true;
         step_slot_ask(slot, node, STEP_TRIES, step_slot_on_source_told, "SETSLOT", "NODE",
             step_slot_node_id(operation, operation->move->target));
+    } else if (not_owner && !step_current(operation)->resumed) { /* another tool has moved it */
+        slot->opened = false;
+        snprintf(slot->failure, sizeof slot->failure, "%s", error);
+        step_slot_ask(slot, operation->move->target, STEP_TRIES, step_slot_on_withdrawn, "SETSLOT",
+            "STABLE", NULL);
     } else {
-        slot->opened = !not_owner || step_current(operation)->resumed;
+        slot->closed = slot->target_owns && reply_is_error(reply) &&
+                       strstr(reply->str, "only with") != NULL; /* the source is a replica by now */
         step_move_slot_failed(slot, node, "SETSLOT MIGRATING", error);
     }
 }

@@ -97,3 +97,30 @@ Test(console_late_faults, a_forced_sync_keeps_the_keys_if_the_primary_is_restart
     cr_expect_neq(status, 0, "%s", file_read(output, NULL));
     node_expect(primary, "100", "DBSIZE");
 }
+
+Test(console_late_faults, a_slot_that_has_left_the_source_does_not_stay_importing, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *other = cluster->nodes[2];
+    const char *output = scratch_path("output");
+    int status, port = node_port(source);
+    cluster_fill(cluster, "{06S}", 10);
+    node_expect(target, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes reshard --to %d --range 0-99", port, node_port(target)));
+    wait_until(60000, strstr(node_text(target, "CLUSTER NODES"), "-<-") != NULL);
+    kill(pid, SIGSTOP);
+    node_expect(target, "OK", "CLIENT UNPAUSE");
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER SETSLOT 99 NODE %s", node_id(other));
+    kill(pid, SIGCONT);
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect_null(
+        strstr(node_text(target, "CLUSTER NODES"), "[99-<-"), "%s", file_read(output, NULL));
+
+    node_expect(target, "OK", "CLUSTER SETSLOT 16000 IMPORTING %s", node_id(other));
+    slotctl("-p %d -n failover %d", port, node_port(other));
+    cr_expect(slotctl_printed("slot 16000 is open"), "%s", slotctl_output);
+}
