@@ -366,7 +366,7 @@ Test(console_plan, remove_refuses_what_may_be_the_only_copy)
     fake_cluster_create(model, slots, "");
     fake_cluster_kill(model, 7003);
     expect_plan_refused(plan_remove(model, node_at(7003), false, &plan, &error), &error,
-        "only copy of keys in slot 77");
+        "slots-open --accept-loss 77");
 }
 
 Test(console_plan, failover_of_a_primary_chooses_the_replica_with_the_most_data)
