@@ -239,6 +239,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     for (size_t i = 0; i < count; i++)
         plan_add_step(plan, PLAN_MEET, (int)i, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    if (to != MODEL_NOBODY)
+        plan_prepare_for_migration(plan, model, primary, count);
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++) {
         plan->nodes[i].primary = false;
         plan_add_replicate(plan, model, (int)i, peer);
@@ -248,7 +250,6 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         for (size_t i = 0; i < count; i++)
             plan_add_sync(plan, (int)i, peer);
         plan_add_note_risks(plan, model, count, primary);
-        plan_note_migration(plan, model, primary, count);
     } else {
         if (model->nodes[primary]->figures.libraries > 0)
             plan_note(plan, "the function libraries of %s are copied", plan->nodes[peer].name);

@@ -133,11 +133,35 @@ void plan_note_needed_replica(struct plan *plan, const struct model *model, int 
         plan_note(plan, "%s", need.text);
 }
 
-void plan_note_migration(struct plan *plan, const struct model *model, int primary, size_t added)
+bool plan_add_safety_save(struct plan *plan, const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    enum model_saving saving = node->figures.restarts_without_aof
+                                   ? setting_saving(&node->settings, false)
+                                   : model_node_saving(node);
+    bool saves_nothing = saving == MODEL_SAVES_NOTHING;
+    if (saves_nothing ? setting_evicts_any_key(&node->settings) : saving != MODEL_SAVES_RDB)
+        return false;
+    int planned = plan_add_node(plan, model, primary);
+    plan_add_step(plan, PLAN_SAVE, planned, PLAN_NO_NODE)->is_optional = saves_nothing;
+    if (saves_nothing)
+        plan_note(plan,
+            "%s would lose its keys in a restart, so it tries to write an RDB file first. Delete "
+            "that file afterwards if a restart must not load it",
+            plan->nodes[planned].name);
+    return true;
+}
+
+void plan_prepare_for_migration(
+    struct plan *plan, const struct model *model, int primary, size_t added)
 {
     struct finding_text risk = spare_describe_migration(model, primary, added);
-    if (risk.text[0] != '\0')
-        plan_note(plan, "%s", risk.text);
+    if (risk.text[0] == '\0')
+        return;
+    plan_note(plan, "%s", risk.text);
+    if (plan_add_safety_save(
+            plan, model, primary)) /* a primary that can't save needs replicas most */
+        plan->steps[plan->step_count - 1].is_optional = true;
 }
 
 /* --- empty nodes --- */

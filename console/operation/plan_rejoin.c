@@ -179,10 +179,10 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
     plan_add_new_id(plan, rejoin->model, node);
     plan_add_step(plan, PLAN_MEET, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    plan_prepare_for_migration(plan, rejoin->model, primary, 1);
     plan_add_replicate(plan, rejoin->model, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_sync(plan, node, peer);
-    plan_note_migration(plan, rejoin->model, primary, 1);
     return true;
 }
 

@@ -188,7 +188,7 @@ static unsigned plan_repair_count_slots(const struct plan_step *step)
 /* Names the step with the most slots. */
 static void plan_repair_write_summary(const struct plan *plan, struct buffer *out)
 {
-    size_t most = 0, more = 0;
+    size_t most = plan->step_count > 1 && plan->steps[0].kind == PLAN_SAVE, more = 0;
     if (plan_find_step(plan, PLAN_RESET) != NULL) { /* see plan_repair_copy */
         const struct plan_step *meet = plan_find_step(plan, PLAN_MEET);
         plan_text_write_node(plan, meet->node, out);

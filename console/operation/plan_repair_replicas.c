@@ -65,6 +65,7 @@ bool plan_repair_replica(const struct repair *repair)
         recovery_saves_nothing(model->nodes[others])
             ? "; it has no persistence, so make a backup first"
             : "");
+    plan_add_safety_save(repair->plan, model, others);
     plan_repair_hand_replica(repair, other, primary);
     plan_repair_hand_replica(repair, own, others);
     return true;
@@ -84,12 +85,7 @@ static bool plan_repair_add_full_sync(
     if (!guard_permits(model, &(struct guard_request){ GUARD_MEET }, error))
         return false;
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
-    enum model_saving saving = model_node_saving(model->nodes[primary]);
-    /* The primary's RDB file may lack much of what the replica is about to delete. */
-    bool needs_file =
-        saving == MODEL_SAVES_NOTHING && !setting_evicts_any_key(&model->nodes[primary]->settings);
-    if (saving == MODEL_SAVES_RDB || needs_file)
-        plan_add_step(plan, PLAN_SAVE, peer, PLAN_NO_NODE);
+    bool saves = plan_add_safety_save(plan, model, primary);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_MEET, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
@@ -97,12 +93,9 @@ static bool plan_repair_add_full_sync(
     plan_add_step(plan, PLAN_SYNC, node, peer);
     plan_note(plan, "%s deletes its keys, and can't take over until they are copied again%s",
         finding_node_name(model, replica).text,
-        saving == MODEL_SAVES_NOTHING && !needs_file ? "; its primary saves nothing to disk" : "");
-    if (needs_file)
-        plan_note(plan,
-            "%s has no persistence, so it writes an RDB file first. Delete that file afterwards if "
-            "a restart must not load it",
-            finding_node_name(model, primary).text);
+        !saves && recovery_saves_nothing(model->nodes[primary])
+            ? "; its primary saves nothing to disk"
+            : "");
     plan_note_needed_replica(plan, model, replica);
     return true;
 }

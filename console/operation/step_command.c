@@ -29,6 +29,17 @@ static void step_command_fail(struct operation *operation, int node, const char 
 
 static void step_command_look_at_save(struct operation *operation);
 
+static void step_command_fail_save(struct operation *operation, int node, const char *error)
+{
+    if (!step_current(operation)->is_optional) {
+        step_command_fail(operation, node, error);
+        return;
+    }
+    step_log(operation, "warning: continuing without a new RDB file on %s: %s",
+        step_node_name(operation, node), error);
+    step_done(operation);
+}
+
 /* An aborted save leaves rdb_last_bgsave_status at "ok", and Redis counts it in rdb_saves. So only
  * a new rdb_last_save_time proves success. That time is in seconds, and also stays the same after
  * two saves within one second, which a second attempt rules out. */
@@ -36,7 +47,7 @@ static void step_command_check_save(struct operation *operation, int node, struc
 {
     struct bytes status, id;
     if (!reply_field(info, "rdb_last_bgsave_status", &status) || !bytes_is(status, "ok")) {
-        step_command_fail(operation, node,
+        step_command_fail_save(operation, node,
             "it could not save its data; see its log for the reason. Check for a full disk, and "
             "check the permissions of its directory");
     } else if (!reply_field(info, "run_id", &id) || !bytes_is(id, operation->save.run_id)) {
@@ -131,6 +142,8 @@ static void step_command_on_answer(
         step_done(operation);
     } else if (kind == PLAN_SAVE && operation->plan.kind == PLAN_REMOVE && reply_is_error(reply)) {
         step_command_on_refused_save(operation, node, error);
+    } else if (kind == PLAN_SAVE && reply_is_error(reply)) {
+        step_command_fail_save(operation, node, error);
     } else if (reply_error_is(reply, "UNKILLABLE")) {
         step_command_fail_unkillable(operation, node);
     } else {

@@ -245,6 +245,8 @@ Test(console_findings_load, no_replica_is_moved_to_a_primary_that_denies_psync, 
     expect_found_at(port, "one-host", "warning", primaries, "and all its replicas are on one host");
     const char *fix = scratch_printf("-h 127.0.0.2 -p %d fix one-host --dry-run", port);
     wait_until(FINDING_LIMIT_MS, (slotctl("%s", fix), slotctl_printed("until the data is copied")));
+    node_expect(cluster->nodes[2], "OK", "CONFIG SET save %s", "3600 1");
+    wait_until(FINDING_LIMIT_MS, (slotctl("%s", fix), slotctl_printed("saves its data")));
     node_expect(cluster->nodes[2], "OK", "ACL SETUSER default -psync -sync");
     wait_until(FINDING_LIMIT_MS, (slotctl("%s", fix), slotctl_printed("are on one host")));
     cr_expect_not(slotctl_printed("until the data is copied"), "%s", slotctl_output);

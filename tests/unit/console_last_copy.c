@@ -345,6 +345,7 @@ Test(console_last_copy, adding_a_replica_warns_that_another_may_migrate)
     int spare = fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
     struct address address = model->nodes[spare]->address;
     fake_cluster_silence(model, 7004);
+    fake_cluster_set_saving(model, 7001, "3600 1", "no");
     for (int allows = 1; allows >= 0; allows--) {
         setting_keep(&model->nodes[fake_cluster_find(model, 7005)]->settings,
             BYTES("cluster-allow-replica-migration"), bytes_of(allows ? "yes" : "no"));
@@ -352,6 +353,7 @@ Test(console_last_copy, adding_a_replica_warns_that_another_may_migrate)
             error.text);
         cr_expect_eq(
             strstr(plan.notes, "replica 7005 may migrate") != NULL, allows, "%s", plan.notes);
+        cr_expect_eq(plan_find_step(&plan, PLAN_SAVE) != NULL, allows);
         plan_free(&plan);
     }
 }
