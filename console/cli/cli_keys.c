@@ -707,12 +707,12 @@ static int64_t cli_keys_count_flushes(struct cli *cli, struct cli_node *node)
     return count;
 }
 
-/* Stores the count of each primary in `counts`, by node ID, and fails if one has increased. */
-static void cli_keys_check_flushes(struct cli_keys *keys, json_t *counts)
+/* The first call stores the count of each node in `counts`, by node ID. The second one fails if that of a primary with slots has increased. A node that has joined since may have been flushed to empty it. */
+static void cli_keys_check_flushes(struct cli_keys *keys, json_t *counts, bool is_first)
 {
     const struct model *model = keys->cli->model;
     for (int i = 0; i < (int)model->node_count && keys->failure[0] == '\0'; i++) {
-        if (model->nodes[i]->slot_count == 0 || model_node_is_lost(model->nodes[i]))
+        if ((!is_first && model->nodes[i]->slot_count == 0) || model_node_is_lost(model->nodes[i]))
             continue;
         struct cli_node node = { .id = model->nodes[i]->id, .address = model->nodes[i]->address };
         struct error failure;
@@ -741,7 +741,7 @@ bool cli_keys_write_all(
     keys->cli->operating = true; /* it stops cleanly after a signal */
     cli_keys_note_owners(keys, owners);
     json_t *flushes = json_object();
-    cli_keys_check_flushes(keys, flushes);
+    cli_keys_check_flushes(keys, flushes, true);
     write(context, keys);
     for (int i = 0; cli_keys_finish(keys) && cli_keys_find_failovers(keys, owners, &slots); i++) {
         cli_keys_note_owners(keys, owners);
@@ -750,7 +750,7 @@ bool cli_keys_write_all(
         else
             cli_keys_keep_failure(keys, "there were too many failovers");
     }
-    cli_keys_check_flushes(keys, flushes);
+    cli_keys_check_flushes(keys, flushes, false);
     json_decref(flushes);
     keys->cli->operating = false;
     keys->interrupt = NULL;

@@ -292,6 +292,9 @@ static bool lost_keys_has_loaded(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
+    if (seen->replid[0] != '\0' && strcmp(figures->loaded_replid, seen->replid) == 0 &&
+        figures->loaded_offset > seen->offset)
+        return true; /* slotd has replayed the same history to a later point */
     if (model_node_deletes_strays(node) || model_node_may_hide_keys(node))
         return figures->loaded_keys == seen->keys && figures->second_offset <= 0;
     return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);
@@ -309,14 +312,14 @@ static bool lost_keys_has_received(
            lost_keys_has_loaded(model, seen, node);
 }
 
-/* Whether a primary has kept running with most of its keys, so the whole cluster wasn't flushed. */
+/* Whether a shard still has nearly as many keys, so the whole cluster wasn't flushed. */
 static bool lost_keys_any_is_intact(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (!node->replica && lost_keys_has_answered(node) &&
-            lost_keys_is_same_process(&node->last_seen, node) && node->last_seen.keys > FEW &&
-            2 * node->figures.keys > node->last_seen.keys)
+        const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
+        if (seen != NULL && lost_keys_has_answered(node) && seen->keys > FEW &&
+            !lost_keys_are_more(seen->keys, lost_keys_count_left(model, seen, node)))
             return true;
     }
     return false;

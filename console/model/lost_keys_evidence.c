@@ -85,8 +85,8 @@ static bool lost_keys_has_new_origin(
 {
     const struct model_last_seen *own = &node->last_seen;
     const char *origin = node->figures.origin;
-    return origin[0] != '\0' && own->wall != 0 && strcmp(own->replid, seen->replid) == 0 &&
-           bytes_start_with(bytes_of(seen->version), BYTES("slotd")) &&
+    return strlen(origin) == NODE_ID_LEN && own->wall != 0 &&
+           strcmp(own->replid, seen->replid) == 0 && seen->origin[0] != '\0' &&
            strcmp(origin, seen->origin) != 0 && strcmp(origin, own->origin) != 0;
 }
 

@@ -535,9 +535,10 @@ static void data_set_check_aof_continuity(struct aof_load_result *result)
     atomic_store(&aof_may_be_truncated,
         has_gap || result->has_empty_base ||
             (result->commands == 0 && last_file.offset <= 0 && data_set_count_keys() == 0));
+    if ((has_gap || result->has_empty_base) && result->stream_id[0] != '\0')
+        memcpy(result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
     if (!has_gap)
         return;
-    memcpy(result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
     log_write(LOG_WARNING,
         "The replication offsets in the append-only file have a gap, so writes may be "
         "missing. An incremental file may have been truncated or edited. A slotd "

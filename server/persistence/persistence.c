@@ -405,7 +405,7 @@ static void persistence_info(struct buffer *out)
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");
-    buffer_printf(out, "data_origin:%s\r\n", origin.text);
+    buffer_printf(out, "data_origin:%s\r\n", node_id_is_set(&origin) ? origin.text : "none");
     buffer_printf(out, "aof_enabled:%d\r\n", info.on);
     buffer_printf(out, "aof_enabled_at_restart:%d\r\n", config_starts_with_aof());
     buffer_printf(out, "aof_rewrite_in_progress:%d\r\n", atomic_load(&rewriting));
