@@ -174,6 +174,27 @@ static bool move_recount_is_drain_over(const struct move_recount *recount)
            (replica == MODEL_NOBODY || recount->model->nodes[replica]->figures.link_up);
 }
 
+/* Whether a replica that hangs or is disconnected could replace the target, and none is in sync. */
+static bool move_recount_awaits_replica(const struct move_recount *recount)
+{
+    const struct model_node *target = move_recount_find_same_target(recount);
+    bool any = false;
+    for (size_t i = 0; target != NULL && i < recount->model->node_count; i++) {
+        const struct model_node *node = recount->model->nodes[i];
+        if (!node->replica || !node_id_equal(&node->primary, &target->id))
+            continue;
+        if (finding_has_figures(node) && node->figures.link_up)
+            return false;
+        any |= node->contact != MODEL_PORT_CLOSED;
+    }
+    return any;
+}
+
+static bool move_recount_is_settled(const struct move_recount *recount)
+{
+    return move_recount_is_drain_over(recount) && !move_recount_awaits_replica(recount);
+}
+
 /* The slots of the record that are open, or that the source's shard owns, perhaps again. */
 static int32_t move_recount_count_unmoved(const struct move_recount *recount)
 {
@@ -225,7 +246,7 @@ static void move_recount_end_complete(struct move_recount *recount)
         }
     }
     move_record_save_status(recount->file, &recount->record, status);
-    move_recount_close(recount, !any_open && move_recount_is_drain_over(recount));
+    move_recount_close(recount, !any_open && move_recount_is_settled(recount));
 }
 
 /* --- what the model says --- */
@@ -561,7 +582,7 @@ static void move_recount_open_next(struct move_recount *recount)
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
     else if (!move_recount_has_source(recount) && move_recount_is_up_to_date(recount))
-        move_recount_close(recount, move_recount_is_drain_over(recount));
+        move_recount_close(recount, move_recount_is_settled(recount));
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

@@ -374,6 +374,23 @@ static void plan_risks_note_absent_replicas(
     }
 }
 
+static void plan_risks_note_lost_replica(struct plan *plan, const struct model *model, int target)
+{
+    int lost = MODEL_NOBODY;
+    for (int n = 0; n < (int)model->node_count; n++) {
+        if (n == target || plan_primary_of(model, n) != target)
+            continue;
+        if (!model_node_is_lost(model->nodes[n]))
+            return;
+        lost = n;
+    }
+    if (lost != MODEL_NOBODY)
+        plan_note(plan,
+            "warning: %s may have the only copy of the keys that it receives, because its replica "
+            "%s doesn't answer. They are lost if that replica takes over before it has caught up",
+            finding_node_name(model, target).text, finding_node_name(model, lost).text);
+}
+
 /* --- earlier moves --- */
 
 bool plan_risks_check_leftovers(
@@ -502,6 +519,7 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
                 "own. If it has an outdated copy of these slots, deleted keys can reappear",
                 finding_node_name(model, to).text);
         plan_risks_note_absent_replicas(plan, model, to);
+        plan_risks_note_lost_replica(plan, model, to);
     }
     return true;
 }

@@ -95,7 +95,8 @@ static void step_replicas_remove_record(struct operation *operation)
 static bool step_replicas_are_in_sync(const struct operation *operation)
 {
     const struct move_replicas *replicas = &operation->move->replicas;
-    return replicas->confirmed == replicas->arrived && step_replicas_count(operation) <= 1;
+    return replicas->confirmed == replicas->arrived && !replicas->are_absent &&
+           step_replicas_count(operation) <= 1;
 }
 
 void step_move_replicas_free(struct move_replicas *replicas)
@@ -285,7 +286,7 @@ static bool step_replicas_may_stand(const struct operation *operation, const str
  * that hangs may have all keys, but hears of no slots. */
 static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
 {
-    const struct move_replicas *replicas = &operation->move->replicas;
+    struct move_replicas *replicas = &operation->move->replicas;
     struct listed_replica listed[PLAN_REPLICAS_MAX];
     bool must_stand = step_replicas_may_be_elected(operation), any = false;
     for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
@@ -301,6 +302,7 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
             return false;
         any = true;
     }
+    replicas->are_absent = !must_stand && !any && step_replicas_count(operation) > 0;
     return must_stand || any;
 }
 
@@ -402,7 +404,7 @@ void step_move_replicas_finish(struct operation *operation)
         replicas->recorded <= 1 && (replicas->arrived <= 1 || step_replicas_count(operation) == 0);
     /* If the move is failing, a failure of the target may not have shown yet. */
     if (is_unaffected || step_replicas_are_in_sync(operation) ||
-        (!has_lost_target && !is_lagging && !move->failing))
+        (!has_lost_target && !is_lagging && !move->failing && !replicas->are_absent))
         step_replicas_remove_record(operation);
     else if (replicas->recorded == replicas->arrived)
         step_replicas_record(operation, true);

@@ -124,3 +124,42 @@ Test(console_late_faults, a_slot_that_has_left_the_source_does_not_stay_importin
     slotctl("-p %d -n failover %d", port, node_port(other));
     cr_expect(slotctl_printed("slot 16000 is open"), "%s", slotctl_output);
 }
+
+Test(console_late_faults, resume_notices_that_a_dropped_replica_has_taken_over, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "");
+    struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
+    const char *output = scratch_path("output");
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", 3000);
+    wait_until(20000, node_in_sync(replica, target));
+    node_expect(replica, "OK",
+        "CONFIG SET masteruser nobody masterauth wrong cluster-replica-no-failover yes");
+    node_expect(target, "1", "CLIENT KILL TYPE replica");
+    int64_t keys = node_integer(target, "DBSIZE");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes --rate 50 --move-method keys reshard --to %d --range 0-999",
+            port, node_port(target)));
+    wait_until(60000, node_integer(target, "DBSIZE") > keys + 2);
+    kill(pid, SIGINT);
+    waitpid(pid, NULL, 0);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_in_sync(target, replica));
+    cr_expect(wait_for(20000, (slotctl("-p %d --json check", port), slotctl_printed("keys-lost"))),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
+
+    node_kill(target);
+    slotctl("-p %d -n reshard --to %d --range 2000", port, node_port(replica));
+    cr_expect(slotctl_printed("may have the only copy"), "%s", slotctl_output);
+}
+
+Test(console_late_faults, a_primary_that_cannot_save_does_not_block_a_forced_sync, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1,
+        "maxmemory-policy noeviction\nrepl-diskless-sync-delay 0\nrename-command BGSAVE \"\"\n");
+    int port = node_port(cluster->nodes[1]);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d --full-sync %d true", port, port, port), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("without a new RDB file"), "%s", slotctl_output);
+}
