@@ -159,9 +159,7 @@ void plan_prepare_for_migration(
     if (risk.text[0] == '\0')
         return;
     plan_note(plan, "%s", risk.text);
-    if (plan_add_safety_save(
-            plan, model, primary)) /* a primary that can't save needs replicas most */
-        plan->steps[plan->step_count - 1].is_optional = true;
+    plan_add_safety_save(plan, model, primary);
 }
 
 /* --- empty nodes --- */

@@ -49,7 +49,8 @@ static void step_command_check_save(struct operation *operation, int node, struc
     if (!reply_field(info, "rdb_last_bgsave_status", &status) || !bytes_is(status, "ok")) {
         step_command_fail_save(operation, node,
             "it could not save its data; see its log for the reason. Check for a full disk, and "
-            "check the permissions of its directory");
+            "check the permissions of its directory. If it has save rules, it refuses writes until "
+            "a save succeeds or stop-writes-on-bgsave-error is no");
     } else if (!reply_field(info, "run_id", &id) || !bytes_is(id, operation->save.run_id)) {
         step_command_fail(operation, node, "it has restarted during BGSAVE; run slotctl check");
     } else if (reply_field_number(info, "rdb_last_save_time", -1) != operation->save.previous) {

@@ -138,7 +138,7 @@ struct move_replicas {
     int64_t offset;               /* that a replica must have reached; -1: not known yet */
     int64_t since;                /* client_now() when the query began */
     int look_ms;                  /* until it is repeated */
-    bool are_absent;    /* the target has replicas, but the last query found none to wait for */
+    bool are_absent;    /* a replica may be running, but the last query found none to wait for */
     bool told, gave_up; /* the user knows of the wait; it took too long */
     struct event *timer;
     struct move_replica {

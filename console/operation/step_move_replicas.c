@@ -236,6 +236,17 @@ static bool step_replicas_may_be_elected(const struct operation *operation)
            takeover_find_candidate(operation->options.model, target) != MODEL_NOBODY;
 }
 
+static bool step_replicas_any_may_run(const struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, target) &&
+            model->nodes[i]->contact != MODEL_PORT_CLOSED)
+            return true;
+    return false;
+}
+
 /* A replica in the target's INFO. */
 struct listed_replica {
     struct address address; /* port 0: it is a tool, or there is none */
@@ -302,7 +313,7 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
             return false;
         any = true;
     }
-    replicas->are_absent = !must_stand && !any && step_replicas_count(operation) > 0;
+    replicas->are_absent = !must_stand && !any && step_replicas_any_may_run(operation);
     return must_stand || any;
 }
 
