@@ -707,7 +707,8 @@ static int64_t cli_keys_count_flushes(struct cli *cli, struct cli_node *node)
     return count;
 }
 
-/* The first call stores the count of each node in `counts`, by node ID. The second one fails if that of a primary with slots has increased. A node that has joined since may have been flushed to empty it. */
+/* The first call stores the count of each node in `counts`, by node ID. The second one fails if
+ * that of a primary with slots has increased. Nodes that have joined in between aren't checked. */
 static void cli_keys_check_flushes(struct cli_keys *keys, json_t *counts, bool is_first)
 {
     const struct model *model = keys->cli->model;

@@ -310,7 +310,8 @@ static int replace_check(struct replacement *replacement)
         if (code == CLI_DONE && new_node != MODEL_NOBODY && model->nodes[new_node]->no_failover)
             cli_announce(cli,
                 "warning: %s has cluster-replica-no-failover enabled, possibly by an interrupted "
-                "run. Disable it once the node is in sync, or it won't take over automatically",
+                "run. Disable the setting after the sync, or the node won't take over "
+                "automatically",
                 finding_node_name(model, new_node).text);
         return code;
     }

@@ -325,7 +325,8 @@ static bool lost_keys_any_is_intact(const struct model *model)
     return false;
 }
 
-/* Whether clients seem to have flushed the cluster: they have deleted nearly all keys of some shard, and no other is intact. Half of the keys may also go through expiry, or in normal use. */
+/* Whether clients seem to have flushed the cluster: they have deleted nearly all keys of some
+ * shard, and no other is intact. Half of the keys may also go through expiry, or in normal use. */
 static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {

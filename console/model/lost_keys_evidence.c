@@ -60,11 +60,13 @@ int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct
                : -1;
 }
 
-/* Whether the primary that was seen has restarted, and is in sync with this successor although it has loaded no keys, either from a file or in a full sync. */
+/* Whether the primary that was seen has restarted, and is in sync with this successor although it
+ * has loaded no keys, either from a file or in a full sync. */
 static bool lost_keys_has_inherited_refill(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    /* A successor's backlog can bring a node with an empty file up to date. So the node must have been a primary again, and have served a full sync. */
+    /* A successor's backlog can bring a node with an empty file up to date. So the node must have
+     * been a primary again, and have served a full sync. */
     if (node->shard < 0 || seen->is_replica || strcmp(node->figures.replid2, seen->replid) == 0)
         return false;
     const struct model_shard *shard = &model->shards[node->shard];

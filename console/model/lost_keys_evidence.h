@@ -21,7 +21,8 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss);
 /* The offset up to which the node has the replication history that was seen; -1: not known. */
 int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct model_node *node);
-/* Whether a primary of the node's shard is known to have restarted empty after the sighting, so that all its keys are newer, even if failovers or further restarts have followed. */
+/* Whether a primary of the node's shard is known to have restarted empty after the sighting, so
+ * that all its keys are newer, even if failovers or further restarts have followed. */
 bool lost_keys_has_started_over(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node);
 

@@ -110,7 +110,8 @@ struct model_figures {
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     bool rewrite_failed;                   /* the last rewrite of the AOF, which is enabled */
-    /* A random ID that slotd gives a shard's data when its primary starts empty, or "none". Other servers leave it empty. */
+    /* A random ID that slotd gives a shard's data when its primary starts empty, or "none". Other
+     * servers leave it empty. */
     char origin[41];
     bool restarts_without_aof; /* unless its configuration was edited; only slotd reports it */
     bool lacks_config_file;    /* what CONFIG SET changes is lost in a restart */

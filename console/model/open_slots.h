@@ -50,7 +50,7 @@ bool open_slots_may_have_lost_keys(const struct model *model, unsigned slot);
 /* A sentence without a full stop. The target's operation must not be 0. */
 struct finding_text open_slots_describe_lost_target(
     const struct model *model, const struct model_lost_target *target);
-/* Sets an error that names all slots that are open toward this lost node. Returns false. */
+/* Sets an error that names the slots that were being moved to this lost node. Returns false. */
 bool open_slots_fail_lost_target(const struct model *model, int target, struct error *error);
 
 #endif

@@ -71,7 +71,8 @@ void operation_file_note_blocked(struct operation_file *file);
  * NULL. */
 void operation_file_set_unconfirmed(
     struct operation_file *file, const struct node_id *target, json_t *position);
-/* Immediately replaces a node's ID wherever the file names it, except in "without_aof". `file` may be NULL. */
+/* Immediately replaces a node's ID wherever the file names it, except in "without_aof". `file` may
+ * be NULL. */
 void operation_file_change_id(
     struct operation_file *file, const struct node_id *old, const struct node_id *id);
 /* If the operation fails now, nothing is left to be continued: everything is as it was before, or
@@ -105,7 +106,8 @@ struct operation_entries {
 /* Reads all files. A folder that doesn't exist is not an error. */
 void operation_file_read_all(struct operation_entries *entries);
 void operation_file_free_all(struct operation_entries *entries);
-/* Renames the files that can't be read. `told` names them, or mentions those that other operations have renamed since the last call; it is empty if there are none. */
+/* Renames the files that can't be read. `told` names them, or mentions those that other operations
+ * have renamed since the last call; it is empty if there are none. */
 void operation_file_set_damaged_aside(struct error *told);
 /* Removes the file, unless the operation runs. */
 bool operation_file_remove(unsigned number, struct error *error);

@@ -146,8 +146,8 @@ bool plan_add_safety_save(struct plan *plan, const struct model *model, int prim
     plan_add_step(plan, PLAN_SAVE, planned, PLAN_NO_NODE)->is_optional = saves_nothing;
     if (saves_nothing)
         plan_note(plan,
-            "%s would lose its keys in a restart, so it tries to write an RDB file first. Delete "
-            "that file afterwards if a restart must not load it",
+            "%s would lose its keys in a restart, so slotctl first tries BGSAVE on it. Delete "
+            "the RDB file afterwards if you don't want it loaded at the next start",
             plan->nodes[planned].name);
     return true;
 }

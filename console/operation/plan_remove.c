@@ -96,7 +96,7 @@ bool plan_remove_check_address(const struct model *model, int old, struct error 
             model_node_is_lost(member) && plan_remove_has_redis(model))
             return error_set(error,
                 "%s is down and can't forget the old ID %s. With Redis, a shard can lose all its "
-                "keys if that member returns after a node has joined at the address of that ID. "
+                "keys if that member returns after the old node's address has been reused. "
                 "Recover or remove the member first, as slotctl check advises. For an empty node "
                 "at another address, use slotctl add",
                 finding_node_name(model, i).text, model->nodes[old]->id.text);

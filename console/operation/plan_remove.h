@@ -9,7 +9,8 @@
  * the address by then. The owner of these slots would then lose its keys. Also fails for a
  * replica that doesn't answer, and may have been elected by primaries that don't answer either. */
 bool plan_remove_check_members(const struct model *model, int node, struct error *error);
-/* The first of these checks for a node that rejoins with a new ID. */
+/* Fails if a member is down and the cluster has Redis nodes, so the address of `old` can't be
+ * reused safely. */
 bool plan_remove_check_address(const struct model *model, int old, struct error *error);
 
 #endif

@@ -387,7 +387,8 @@ static void plan_risks_note_lost_replica(struct plan *plan, const struct model *
     if (lost != MODEL_NOBODY)
         plan_note(plan,
             "warning: %s may have the only copy of the keys that it receives, because its replica "
-            "%s doesn't answer. They are lost if that replica takes over before it has caught up",
+            "%s doesn't answer. These keys will be lost if the replica takes over before it "
+            "catches up",
             finding_node_name(model, target).text, finding_node_name(model, lost).text);
 }
 

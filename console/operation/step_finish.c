@@ -1,6 +1,6 @@
 /* A node may crash after the last request of its step, and return with older data or not at all. So
- * an operation that has moved keys or has promoted or refilled a replica polls the nodes once more before it reports
- * success. */
+ * an operation that has moved keys or has promoted or refilled a replica polls the nodes once more
+ * before it reports success. */
 #include "console/client/client.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
@@ -53,8 +53,9 @@ static void step_finish_decide(struct operation *operation)
     /* A primary that was to hand over all its writes. After a restart, it may still count as lost. */
     int node =
         failover != NULL && plan->mode == PLAN_FAILOVER_PLAIN ? failover->peer : PLAN_NO_NODE;
-    if (step_finish_find_resync(plan) != NULL)
-        node = step_finish_find_resync(plan)->peer;
+    const struct plan_step *resync = step_finish_find_resync(plan);
+    if (resync != NULL)
+        node = resync->peer;
     if (!step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds,
             step_node_index(operation, node))) {
         step_later(operation, LOOK_MS, step_finish_decide);

@@ -526,7 +526,8 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
     return data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
 }
 
-/* Data with a gap must not pass for a complete copy of its replication stream, so it gets an ID that no other node has. */
+/* Data with a gap must not pass for a complete copy of its replication stream, so it gets an ID
+ * that no other node has. */
 static void data_set_check_aof_continuity(struct aof_load_result *result)
 {
     bool has_gap = result->has_gap || (result->first_id[0] != '\0' &&
