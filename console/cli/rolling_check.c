@@ -109,6 +109,36 @@ static void rolling_note_needed_replicas(struct cli *cli, const struct cli_nodes
     }
 }
 
+/* Whether a shard's keys are only in the memory of one node while this replica or its primary is
+ * being restarted. */
+static bool rolling_leaves_one_copy(const struct model *model, int replica, int primary)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != primary && guard_has_same_keys(model, replica, i))
+            return false;
+    const struct model_node *node = model->nodes[primary];
+    return node->figures.keys > 0 && !setting_evicts_any_key(&node->settings) &&
+           (model_node_saving_at_restart(node) == MODEL_SAVES_NOTHING ||
+               model_node_saving_at_restart(model->nodes[replica]) == MODEL_SAVES_NOTHING);
+}
+
+/* A BGSAVE would leave a file that the node's next program may be unable to load. */
+static void rolling_warn_of_only_copy(struct cli *cli, const struct cli_nodes *nodes)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = guard_primary_of(model, i);
+        if (primary != MODEL_NOBODY && rolling_leaves_one_copy(model, i, primary) &&
+            (cli_nodes_include(nodes, &node->id) || cli_nodes_include(nodes, &node->primary)))
+            cli_announce(cli,
+                "warning: %s or its only replica saves nothing to disk. If one of them crashes "
+                "while the other is restarted, the shard can lose all its keys, so run slotctl "
+                "backup first",
+                finding_node_name(model, primary).text);
+    }
+}
+
 /* This is only a warning: the restart may remove the obstacle, or cause a full sync by itself. */
 static void rolling_warn_of_sync_obstacles(
     struct cli *cli, const struct cli_nodes *nodes, const struct cli_nodes *synced)
@@ -310,8 +340,10 @@ int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
         code = rolling_check_replicas(cli, nodes, synced, program, true);
     if (code == CLI_DONE)
         code = rolling_check_successors(cli, nodes);
-    if (code == CLI_DONE)
+    if (code == CLI_DONE) {
         rolling_note_needed_replicas(cli, nodes);
+        rolling_warn_of_only_copy(cli, nodes);
+    }
     if (code == CLI_DONE && !rolling_to_is_slotd(program))
         rolling_warn_of_sync_obstacles(cli, nodes, synced);
     return code;

@@ -47,3 +47,24 @@ bool guard_check_files(const struct model *model, int replica, struct error *err
                    ? "has failed to save them. Repair that first (see slotctl check)"
                    : "is rewriting its append-only file. Try again when it has finished");
 }
+
+bool guard_relies_on_snapshots(const struct model *model, int index)
+{
+    return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB &&
+           guard_check_save(model, index, NULL);
+}
+
+/* A node that hasn't saved yet reports its start as the time of its last save. */
+bool guard_saves_successor(const struct model *model, int replica)
+{
+    int index = guard_primary_of(model, replica);
+    if (index == MODEL_NOBODY || !guard_relies_on_snapshots(model, replica))
+        return false;
+    const struct model_node *primary = model->nodes[index];
+    const struct model_figures *own = &model->nodes[replica]->figures, *its = &primary->figures;
+    bool may_be_older = own->saves == 0 || model_node_saving(primary) == MODEL_SAVES_AOF ||
+                        (own->unsaved_changes > 0 && own->saved_at <= its->saved_at);
+    return may_be_older && its->keys > 0 && model_node_saving(primary) > MODEL_SAVES_NOTHING &&
+           !recovery_notices_empty_primary(primary) && !primary->has_lost_keys &&
+           !primary->has_pending_loss && guard_check_save(model, index, NULL);
+}

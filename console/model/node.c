@@ -81,6 +81,12 @@ enum model_saving model_node_saving(const struct model_node *node)
     return setting_saving(&node->settings, node->figures.aof != MODEL_AOF_INCOMPLETE);
 }
 
+enum model_saving model_node_saving_at_restart(const struct model_node *node)
+{
+    return node->figures.restarts_without_aof ? setting_saving(&node->settings, false)
+                                              : model_node_saving(node);
+}
+
 bool model_node_is_ip(const char *host)
 {
     return strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';

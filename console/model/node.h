@@ -381,6 +381,8 @@ bool model_node_fail(const struct model_node *node, struct error *error);
 bool model_node_is_serving(const struct model_node *node);
 /* What the node writes to disk by itself. An incomplete append-only file doesn't count. */
 enum model_saving model_node_saving(const struct model_node *node);
+/* The same, but an append-only file doesn't count if a restart is known to ignore it. */
+enum model_saving model_node_saving_at_restart(const struct model_node *node);
 /* How many connections count toward its maxclients. */
 int64_t model_node_count_connections(const struct model_node *node);
 /* Whether the node is known to be slotd. */

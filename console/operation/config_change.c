@@ -14,10 +14,13 @@
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change_record.h"
+#include <event2/event.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { AOF_POLL_MS = 50, AOF_LIMIT_MS = 60000 };
 
 /* --- Asking the nodes --- */
 
@@ -205,9 +208,9 @@ static void config_change_on_saved(void *context, struct client_answer *answer)
     struct config_change *change = context;
     change->sent = NULL;
     if (reply_is_failed_save(answer->reply))
-        config_change_refused(
-            change, "it can't write its nodes.conf, which records this change. First make sure "
-                    "that its directory is writable and has free space");
+        config_change_refused(change,
+            "it can't write its nodes.conf, which records this change. First make sure "
+            "that its directory is writable and has free space");
     else
         change->next++;
     config_change_go_on(change);
@@ -278,6 +281,46 @@ static struct client_node *config_change_connection(struct config_change *change
     return polled != NULL ? polled : *own;
 }
 
+static void config_change_on_timer(evutil_socket_t fd, short what, void *context)
+{
+    config_change_go_on(context);
+}
+
+/* With appendonly yes in their configuration file, Redis and Valkey ignore the RDB file. If they
+ * crash before the first AOF rewrite has succeeded, they start empty. CONFIG REWRITE writes all
+ * directives, so it waits for that rewrite whichever one has changed. */
+static void config_change_on_persistence(void *context, struct client_answer *answer)
+{
+    struct config_change *change = context;
+    struct bytes info = { "", 0 }, status;
+    change->sent = NULL;
+    if (answer->result != CLIENT_ANSWERED) {
+        config_change_on_answer(change, answer);
+        return;
+    }
+    reply_text(answer->reply, &info);
+    bool may_be_first = reply_field_number(info, "aof_enabled", 0) != 0 &&
+                        (strcmp(change->directive, "appendonly") == 0 ||
+                            reply_field_number(info, "aof_base_size", 0) == 0);
+    bool is_running = reply_field_number(info, "aof_rewrite_in_progress", 0) != 0;
+    bool is_pending = is_running || reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
+    bool has_failed = !is_running && reply_field(info, "aof_last_bgrewrite_status", &status) &&
+                      !bytes_is(status, "ok");
+    if (!may_be_first || (!is_pending && !has_failed)) {
+        change->sent = client_node_send_words(config_change_connection(change), 0,
+            config_change_on_answer, change, "CONFIG", "REWRITE", NULL);
+    } else if (!has_failed && client_now() - change->started < AOF_LIMIT_MS) {
+        evtimer_add(change->timer, (&(struct timeval){ .tv_usec = AOF_POLL_MS * 1000 }));
+    } else {
+        text_print(change->error, sizeof change->error,
+            "the value is set, but was not written to the configuration file of %s: its AOF "
+            "rewrite %s, so it could then restart empty. Repeat the command when all nodes have "
+            "finished that rewrite (see INFO persistence)",
+            change->nodes[change->next++].name, has_failed ? "has failed" : "is still running");
+        config_change_go_on(change);
+    }
+}
+
 static void config_change_send(struct config_change *change, const char *value)
 {
     struct client_node *node = config_change_connection(change);
@@ -295,8 +338,8 @@ static void config_change_send(struct config_change *change, const char *value)
         change->read = client_node_send_words(
             node, 0, config_change_on_read, change, "CONFIG", "GET", change->directive, NULL);
     change->sent = change->phase == REWRITING
-                       ? client_node_send_words(
-                             node, 0, config_change_on_answer, change, "CONFIG", "REWRITE", NULL)
+                       ? client_node_send_words(node, 0, config_change_on_persistence, change,
+                             "INFO", "persistence", NULL)
                        : client_node_send_words(node, 0, config_change_on_answer, change, "CONFIG",
                              "SET", change->directive, value, NULL);
 }
@@ -428,6 +471,8 @@ struct config_change *config_change_start(struct client *client,
                     : config_change_saves_nodes_conf(request->directive) ? TESTING_DISKS
                                                                          : CHANGING;
     change->client = client;
+    change->started = client_now();
+    change->timer = evtimer_new(client_base(client), config_change_on_timer, change);
     change->model = request->model;
     change->done = done;
     change->context = context;
@@ -458,6 +503,7 @@ void config_change_free(struct config_change *change)
     for (size_t i = 0; i < change->count; i++)
         client_node_free(change->connections[i]);
     free(change->connections);
+    event_free(change->timer);
     json_decref(change->undone);
     json_decref(change->from);
     json_decref(change->to);

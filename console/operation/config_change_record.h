@@ -17,6 +17,8 @@ struct config_change {
     enum config_phase phase;
     size_t next; /* the node that is asked, or will be */
     struct client *client;
+    int64_t started;     /* client_now() */
+    struct event *timer; /* owned; repeats the request to the next node */
     /* One for each node, which stays open: a new one might need the new port or password. NULL:
      * none yet. */
     struct client_node **connections;

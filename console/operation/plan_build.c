@@ -136,9 +136,7 @@ void plan_note_needed_replica(struct plan *plan, const struct model *model, int 
 bool plan_add_safety_save(struct plan *plan, const struct model *model, int primary)
 {
     const struct model_node *node = model->nodes[primary];
-    enum model_saving saving = node->figures.restarts_without_aof
-                                   ? setting_saving(&node->settings, false)
-                                   : model_node_saving(node);
+    enum model_saving saving = model_node_saving_at_restart(node);
     bool saves_nothing = saving == MODEL_SAVES_NOTHING;
     if (saves_nothing ? setting_evicts_any_key(&node->settings) : saving != MODEL_SAVES_RDB)
         return false;

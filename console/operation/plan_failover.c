@@ -11,6 +11,7 @@
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_risks.h"
 #include "console/operation/plan_text.h"
 
 struct finding_text plan_failover_advice(const struct model *model, int replica)
@@ -226,6 +227,11 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             "redirected%s%s",
             plan->nodes[from].name, risk.text[0] != '\0' || !deletes_strays ? "; " : "",
             risk.text[0] != '\0' || deletes_strays ? risk.text : "nothing is lost");
+        if (guard_saves_successor(model, replica))
+            plan_note(plan, "%s first runs BGSAVE, which delays the failover by up to 10 seconds",
+                plan->nodes[to].name);
+        if (!recovery_notices_empty_primary(model->nodes[primary]))
+            plan_risks_note_unsaved(plan, model, replica, primary);
         if (model->nodes[replica]->figures.rewrite_pending)
             plan_note(plan,
                 "warning: %s is rewriting its append-only file. If that rewrite follows a full "

@@ -157,14 +157,18 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
                : MODEL_NOBODY;
 }
 
-static void plan_remove_note_files(struct plan *plan, const struct model *model, int index)
+/* The node may have the only files of its shard. */
+static void plan_remove_replace_files(struct plan *plan, const struct model *model, int index)
 {
-    if (guard_find_files(model, index).state == GUARD_FILES_NONE)
-        plan_note(plan,
-            "warning: no other node in the shard of %s is known to save its keys to disk. To keep "
-            "a copy on disk, first enable appendonly on %s and wait for the AOF rewrite to finish",
-            finding_node_name(model, index).text,
-            finding_node_name(model, plan_primary_of(model, index)).text);
+    int primary = plan_primary_of(model, index);
+    if (guard_find_files(model, index).state != GUARD_FILES_NONE)
+        return;
+    plan_note(plan,
+        "warning: no other node in the shard of %s is known to save its keys to disk. To keep "
+        "a copy on disk, first enable appendonly on %s and wait for the AOF rewrite to finish",
+        finding_node_name(model, index).text, finding_node_name(model, primary).text);
+    if (!model_node_is_lost(model->nodes[index]) && guard_check_save(model, primary, NULL))
+        plan_add_safety_save(plan, model, primary);
 }
 
 bool plan_remove(
@@ -184,8 +188,8 @@ bool plan_remove(
     bool risks_files = unsaved == MODEL_NOBODY && !guard_check_files(model, node, &risk);
     if (risks_files && !accepts_loss)
         return error_set(error, "%s, or add --accept-loss", risk.text);
-    plan_remove_note_files(plan, model, node);
     int removed = plan_add_node(plan, model, node);
+    plan_remove_replace_files(plan, model, node);
     if (unsaved != MODEL_NOBODY)
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))

@@ -78,18 +78,24 @@ void plan_risks_note_unsaved(struct plan *plan, const struct model *model, int t
             finding_node_name(model, to).text);
 }
 
-/* An emptied primary overwrites its RDB file when it becomes a replica or is removed. */
+/* See step_move_save.c. */
 static void plan_risks_note_snapshot(
     struct plan *plan, const struct model *model, const struct plan_build_move *move)
 {
-    static const char warning[] =
-        "warning: the keys of an emptied shard may exist only in memory until their new owner "
-        "takes a snapshot. Run BGSAVE on each target afterwards";
-    if (plan->nodes[move->step->peer].slots_after == 0 &&
-        model->nodes[move->from]->figures.keys > 0 &&
-        model_node_saving(model->nodes[move->from]) == MODEL_SAVES_RDB &&
-        model_node_saving(model->nodes[move->to]) == MODEL_SAVES_RDB)
-        plan_note(plan, "%s", warning);
+    const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
+    if (source->figures.keys <= 0)
+        return;
+    if (guard_relies_on_snapshots(model, move->to))
+        plan_note(plan, "targets that rely on snapshots run BGSAVE after the keys have arrived; "
+                        "until then, a crash can lose these keys");
+    if (model_node_saving_at_restart(target) != MODEL_SAVES_AOF &&
+        !setting_evicts_any_key(&target->settings) &&
+        model_best_replica(model, target) == MODEL_NOBODY &&
+        model_best_replica(model, source) != MODEL_NOBODY)
+        plan_note(plan,
+            "warning: %s has no running replica, so it will have the only copy of the keys that it "
+            "receives. It is safer to add a replica first",
+            finding_node_name(model, move->to).text);
 }
 
 /* Redis and Valkey refuse all DUMP payloads of a newer RDB version, whatever they contain. */

@@ -37,7 +37,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_UNPAUSE] = step_command,
     [PLAN_KILL_SCRIPT] = step_command,
     [PLAN_KILL_FUNCTION] = step_command,
-    [PLAN_SAVE] = step_command_save,
+    [PLAN_SAVE] = step_save,
     [PLAN_SET] = step_config,
     [PLAN_TLS_PREPARE] = step_tls,
     [PLAN_TLS_OPEN_PORT] = step_tls,
@@ -404,7 +404,8 @@ void step_begin(struct operation *operation)
     if (step_cancel(operation))
         return;
     step_announce(operation);
-    step_guard(operation);
+    if (!step_save_successor(operation))
+        step_guard(operation);
 }
 
 void step_run(struct operation *operation)

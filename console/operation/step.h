@@ -31,6 +31,28 @@ struct step_sample {
     unsigned slots;
 };
 
+enum step_save_result {
+    STEP_SAVE_DONE,
+    STEP_SAVE_UNFINISHED, /* the time limit has passed, or the operation is being cancelled */
+    STEP_SAVE_DENIED,     /* BGSAVE has been renamed, or the user may not run it */
+    STEP_SAVE_FAILED,     /* the node couldn't write the file */
+    STEP_SAVE_ABORTED,    /* the node has stopped the save, has restarted or doesn't answer */
+};
+/* `why` is a clause about the node; it is NULL after a success. */
+typedef void step_save_done(
+    struct operation *operation, enum step_save_result result, const char *why);
+
+/* A BGSAVE, see step_save.c. */
+struct step_save {
+    step_save_done *done;
+    int64_t started, ordered_at; /* client_now() */
+    int64_t limit_ms;
+    int64_t saved_at, changes;    /* before it: rdb_last_save_time, rdb_changes_since_last_save */
+    char run_id[NODE_ID_LEN + 1]; /* at that time */
+    bool has_begun;               /* the node has accepted BGSAVE */
+    bool is_repeated;             /* this is the second attempt */
+};
+
 LIST_HEAD(step_requests, step_request);
 
 /* An operation, or a part of one that moves slots (step_parts.c). The pause, the rate limit and the
@@ -101,13 +123,7 @@ struct operation {
         void (*next)(struct operation *operation);
     } libraries;
 
-    struct {
-        int64_t previous;             /* the node's rdb_last_save_time before BGSAVE */
-        char run_id[NODE_ID_LEN + 1]; /* at that time; a restart changes both */
-        bool has_begun;               /* the node has accepted BGSAVE */
-        bool is_repeated;             /* this is the second attempt */
-    } save;
-
+    struct step_save save;
     struct step_parts *parts;   /* owned; see step_parts.c */
     struct step_move *move;     /* owned; of a part, see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
@@ -285,7 +301,16 @@ void step_setup_introduce(
  * the operation instead if that fails, and the peer is about to lose them. */
 void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation));
 void step_command(struct operation *operation);
-void step_command_save(struct operation *operation);
+void step_command_fail(struct operation *operation, int node, const char *error);
+void step_save(struct operation *operation);
+enum { STEP_SAVE_BRIEF_MS = 10000 }; /* the limit if no other file is about to be overwritten */
+/* Saves the node of the current step, and calls `done` once, from the loop. It uses the timer of
+ * step_later. */
+void step_save_start(struct operation *operation, int64_t limit_ms, step_save_done *done);
+/* Logs that the operation continues without that save. */
+void step_save_warn(struct operation *operation, const char *why);
+/* Whether the step is a failover whose replica saves first. If so, step_guard is called later. */
+bool step_save_successor(struct operation *operation);
 void step_tls(struct operation *operation);
 void step_login(struct operation *operation);
 void step_election(struct operation *operation);

@@ -146,13 +146,16 @@ void step_move_begin(struct operation *operation)
 {
     struct step_move *move = operation->move;
     unsigned number = 0, last;
-    if (move->crossing.resting || move->atomic.busy || move->last.is_pending)
+    if (move->crossing.resting || move->atomic.busy || move->last.is_pending ||
+        move->save.is_pending)
         return;
     step_move_repeat_name(operation);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && (step_count_must_wait(operation) || step_move_must_wait(operation)))
         return;
     step_move_replicas_check(operation);
+    if (step_move_may_begin(operation) && step_move_save_before_last(operation))
+        return;
     if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
         if (move->crossing.needs_full_check)
             step_crossing_repeat(operation);
@@ -172,7 +175,8 @@ void step_move_begin(struct operation *operation)
     bool all_begun = slot_set_is_empty(&move->left);
     if (move->busy == 0 &&
         (step_move_is_ending(operation) ||
-            (all_begun && step_move_replicas_have_all(operation) && step_count_is_done(operation))))
+            (all_begun && step_move_replicas_have_all(operation) && step_count_is_done(operation) &&
+                !step_move_save_after_last(operation))))
         step_move_finish(operation);
 }
 

@@ -168,6 +168,13 @@ struct move_last {
     unsigned tries;               /* recounts that were incomplete */
 };
 
+/* The snapshots of the target, see step_move_save.c. */
+struct move_save {
+    bool is_pending;                        /* no slot is begun meanwhile */
+    bool has_reached_last, has_reached_end; /* the two points at which the target may save */
+    int64_t keys_done;                      /* of the whole, when the last save began */
+};
+
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */
 struct move_room {
     int64_t asked_at;    /* for the poll before the step */
@@ -260,6 +267,7 @@ struct step_move {
     struct move_atomic atomic;
     struct move_roles roles;
     struct move_last last;
+    struct move_save save;
     struct move_room room;
     /* Owned, for step_move_checks.c: to the target, then to its replicas. NULL: not needed yet. */
     struct client_node *members[1 + PLAN_REPLICAS_MAX];
@@ -400,6 +408,13 @@ void step_roles_check_run_id(struct operation *operation, int node, struct bytes
  * now, and a refusal makes the step fail. Then step_check_continue is called in an atomic batch,
  * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
 bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
+
+/* --- step_move_save.c: both return whether a save has begun; step_move_begin follows it --- */
+
+/* To be called before slots begin to move. */
+bool step_move_save_before_last(struct operation *operation);
+/* To be called when all slots have moved, and their keys have been compared. */
+bool step_move_save_after_last(struct operation *operation);
 
 /* --- step_move_room.c --- */
 

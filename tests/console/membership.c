@@ -803,7 +803,7 @@ Test(console_membership, keys_that_only_a_leaving_node_has_saved_are_saved_again
         slotctl_output);
     cr_expect_eq(node_info_number(primary, "rdb_changes_since_last_save"), 0);
     slotctl("-p %d rebalance --weight %d=0 --dry-run", port, port);
-    cr_expect(slotctl_printed("Run BGSAVE on each target"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("run BGSAVE after the keys have arrived"), "%s", slotctl_output);
 }
 
 Test(console_membership, replace_keeps_the_only_replica_that_can_be_elected, CASE_TEST)

@@ -1,0 +1,111 @@
+/* Keys that were on disk before an operation survive a crash after it. */
+#include "tests/support/choice.h"
+#include "tests/support/cluster.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <sys/stat.h>
+#include <unistd.h>
+
+TestSuite(console_snapshots, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
+
+#define SNAPSHOTS "save 3600 1\nmaxmemory-policy noeviction\nrepl-diskless-sync-delay 0\n"
+
+static void expect_keys_after_crash(struct node *node, int64_t keys)
+{
+    node_kill(node);
+    node_restart(node);
+    wait_until(20000, node_info_number(node, "loading") == 0);
+    cr_expect_eq(node_integer(node, "DBSIZE"), keys, "%s", slotctl_output);
+}
+
+static int reshard(struct node *target, const char *range)
+{
+    int port = node_port(target);
+    return slotctl("-p %d --yes reshard --to %d --range %s", port, port, range);
+}
+
+/* Makes every save fail until the returned directory is removed. */
+static const char *block_saves(struct node *node)
+{
+    const char *path = node_path(node, "dump.rdb");
+    unlink(path);
+    cr_assert_eq(mkdir(path, 0700), 0);
+    return path;
+}
+
+Test(console_snapshots, a_target_saves_the_keys_that_it_has_received, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    cluster_fill(cluster, "{06S}", 10);
+    cr_assert_eq(reshard(cluster->nodes[1], "0"), 0, "%s", slotctl_output);
+    expect_keys_after_crash(cluster->nodes[1], 10);
+}
+
+Test(console_snapshots, a_primary_is_not_emptied_until_its_target_has_saved, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    struct node *target = cluster->nodes[1];
+    cluster_fill(cluster, "k", 100);
+    const char *obstacle = block_saves(target);
+    cr_assert_eq(reshard(target, "0-16383"), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("8191 of 8192 slots were moved"), "%s", slotctl_output);
+    rmdir(obstacle);
+    cr_assert_eq(slotctl("-p %d --yes resume 1", node_port(target)), 0, "%s", slotctl_output);
+    expect_keys_after_crash(target, 100);
+}
+
+Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");
+    cluster_fill(cluster, "{06S}", 10);
+    cr_expect_eq(reshard(cluster->nodes[1], "0"), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("without a new RDB file"), "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_replica_of_redis_saves_before_it_takes_over, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 1, SNAPSHOTS);
+    struct node *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    const char *obstacle = block_saves(replica);
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    rmdir(obstacle);
+    node_expect(replica, "OK", "SAVE");
+    cluster_fill(cluster, "later", 100);
+    node_expect(cluster->nodes[0], "OK", "SAVE");
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    expect_keys_after_crash(replica, 200);
+}
+
+Test(console_snapshots, the_configuration_names_an_aof_only_when_it_is_complete, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    struct node *node = cluster->nodes[0];
+    cluster_fill(cluster, "k", 100);
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 20000");
+    cr_assert_eq(slotctl("-p %d --yes config set appendonly yes --rewrite", node_port(node)), 0,
+        "%s", slotctl_output);
+    cr_expect_gt(node_info_number(node, "aof_base_size"), 0);
+}
+
+Test(console_snapshots, a_shard_without_persistence_is_not_left_with_one_copy_silently, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "maxmemory-policy noeviction\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(primary);
+    cluster_fill(cluster, "k", 100);
+    int64_t keys = node_integer(primary, "DBSIZE");
+    slotctl("-p %d -n rolling true", port);
+    cr_expect(slotctl_printed("run slotctl backup first"), "%s", slotctl_output);
+    node_expect(replica, "OK", "CONFIG SET save %s", "3600 1");
+    cr_assert_eq(
+        slotctl("-p %d --yes remove %d", port, node_port(replica)), 0, "%s", slotctl_output);
+    slotctl("-p %d -n reshard --to %d --slots 10", port, port);
+    cr_expect(slotctl_printed("has no running replica"), "%s", slotctl_output);
+    expect_keys_after_crash(primary, keys);
+}
