@@ -267,6 +267,12 @@ bool aof_is_gone(const struct aof *aof)
     return aof_is_on(aof) && aof_files_are_gone(&aof->files);
 }
 
+void aof_request_fsync(struct aof *aof)
+{
+    atomic_store(&aof->fsync_requested, true);
+    aof_writer_wake(aof);
+}
+
 void aof_set_policy(struct aof *aof, enum config_fsync policy)
 {
     atomic_store(&aof->policy, (int)policy);

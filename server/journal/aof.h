@@ -120,6 +120,9 @@ bool aof_is_on(const struct aof *aof); /* from aof_start* until aof_stop; any th
 bool aof_is_outside(const struct aof *aof, const char *dir);
 bool aof_is_gone(const struct aof *aof);
 void aof_set_policy(struct aof *aof, enum config_fsync policy);
+/* Under appendfsync everysec, starts the next fsync now. The request is ignored while an fsync is
+ * running or failing, so repeat it until aof_synced_offset is high enough. For any thread. */
+void aof_request_fsync(struct aof *aof);
 void aof_set_load_truncated(struct aof *aof, bool load_truncated);
 /* Whether lines like "#TS:SECONDS" in the increments say when the commands were written. */
 void aof_set_timestamps(struct aof *aof, bool timestamps);

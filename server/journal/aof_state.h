@@ -39,6 +39,7 @@ struct aof {
     _Atomic int64_t base_size;   /* likewise */
     _Atomic int64_t delayed_fsyncs;
     _Atomic bool fsync_pending;
+    _Atomic bool fsync_requested; /* set by any thread, cleared by the writer */
 
     /* Held while files are made, renamed and deleted. Taken before `mutex`. */
     pthread_mutex_t files_mutex;

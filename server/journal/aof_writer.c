@@ -381,7 +381,7 @@ static size_t aof_writer_write_batch(struct aof *aof)
     return (size_t)(end - start);
 }
 
-/* Once per second. */
+/* Once per second, and for aof_request_fsync. */
 static void aof_writer_tick(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;
@@ -425,7 +425,9 @@ static bool aof_writer_step(struct aof *aof, int64_t now, size_t *batch)
         return false;
     aof_writer_collect_sync(aof, false);
     aof_writer_release_replies(aof); /* the policy may have changed */
-    if (now >= writer->tick_at) {
+    bool is_requested = atomic_exchange(&aof->fsync_requested, false) && writer->sync_error == 0 &&
+                        aof_sync_is_idle(&writer->sync);
+    if (now >= writer->tick_at || is_requested) {
         writer->tick_at = now + TICK_MS;
         aof_writer_tick(aof);
     }

@@ -167,7 +167,8 @@ bool slot_job_change(struct slot_job *job, slot_job_change_fn *change);
 /* Asks the replicas for acknowledgements, and returns the offset of the journal to wait for. */
 int64_t slot_job_request_acks(void);
 /* Whether all replicas that are not failing have the journal up to the offset, and the append-only
- * file, too, if there is one. synced: that must be on the disk, unless appendfsync is `no`. */
+ * file, too, if there is one. synced: that must be on the disk, unless appendfsync is `no`; an
+ * fsync is requested if necessary. */
 bool slot_job_is_safe(int64_t offset, bool synced);
 /* Deletes the keys of those of the slots that this node does not own, and journals that. An
  * abandoned job deletes nothing. False: the thread may not act any more. */

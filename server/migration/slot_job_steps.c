@@ -128,16 +128,19 @@ static size_t slot_job_count_needed_replicas(void)
 
 bool slot_job_is_safe(int64_t offset, bool synced)
 {
-    const struct aof *aof = persistence_aof();
+    struct aof *aof = persistence_aof();
     if (replicas_count_servers(offset) < slot_job_count_needed_replicas())
         return false;
     if (!aof_is_on(aof))
         return true;
     if (aof_synced_offset(aof) < 0)
         return false;
-    return synced && config_number(CONFIG_APPENDFSYNC) != CONFIG_FSYNC_NO
-               ? aof_synced_offset(aof) >= offset
-               : gate_highest(aof_reply_gate(aof)) >= offset;
+    if (!synced || config_number(CONFIG_APPENDFSYNC) == CONFIG_FSYNC_NO)
+        return gate_highest(aof_reply_gate(aof)) >= offset;
+    if (aof_synced_offset(aof) >= offset)
+        return true;
+    aof_request_fsync(aof);
+    return false;
 }
 
 /* ---- Keys of slots that other nodes own ---- */

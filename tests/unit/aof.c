@@ -183,6 +183,17 @@ Test(aof, the_gate_holds_replies_until_the_fsync)
     test_aof_stop(&test);
 }
 
+/* At one fsync per second, this would exceed the timeout. */
+Test(aof, a_requested_fsync_does_not_wait_for_the_next_second, .timeout = 90)
+{
+    struct test_aof test = test_aof_start(scratch_folder(), CONFIG_FSYNC_EVERYSEC);
+    for (int i = 1; i <= 100; i++) {
+        int64_t offset = test_aof_append(&test, i);
+        wait_until(20000, (aof_request_fsync(test.aof), aof_synced_offset(test.aof) >= offset));
+    }
+    test_aof_stop(&test);
+}
+
 Test(aof, commands_of_9_mb_are_written)
 {
     const char *folder = scratch_folder();
