@@ -695,16 +695,11 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
 /* How often the node has run FLUSHALL or FLUSHDB; -1: it doesn't say. */
 static int64_t cli_keys_count_flushes(struct cli *cli, struct cli_node *node)
 {
-    static const char *const fields[] = { "\ncmdstat_flushall:calls=", "\ncmdstat_flushdb:calls=" };
-    struct bytes argv[] = { BYTES("INFO"), BYTES("commandstats") };
-    if (!cli_node_ask(cli, node, argv, 2) || node->reply->type != REDIS_REPLY_STRING)
+    struct bytes argv[] = { BYTES("INFO"), BYTES("commandstats") }, info;
+    if (!cli_node_ask(cli, node, argv, 2) || !reply_text(node->reply, &info))
         return -1;
-    int64_t count = 0;
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
-        const char *at = strstr(node->reply->str, fields[i]);
-        count += at != NULL ? (uint32_t)strtoul(at + strlen(fields[i]), NULL, 10) : 0;
-    }
-    return count;
+    return (uint32_t)reply_command_calls(info, "flushall") +
+           (uint32_t)reply_command_calls(info, "flushdb");
 }
 
 /* The first call stores the count of each node in `counts`, by node ID. The second one fails if

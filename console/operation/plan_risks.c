@@ -386,16 +386,18 @@ static void plan_risks_note_lost_replica(struct plan *plan, const struct model *
     for (int n = 0; n < (int)model->node_count; n++) {
         if (n == target || plan_primary_of(model, n) != target)
             continue;
-        if (!model_node_is_lost(model->nodes[n]))
+        const struct model_node *node = model->nodes[n];
+        if (!model_node_is_lost(node) && (node->figures.link_up || !finding_has_figures(node)))
             return;
         lost = n;
     }
     if (lost != MODEL_NOBODY)
         plan_note(plan,
             "warning: %s may have the only copy of the keys that it receives, because its replica "
-            "%s doesn't answer. These keys will be lost if the replica takes over before it "
+            "%s %s. These keys will be lost if the replica takes over before it "
             "catches up",
-            finding_node_name(model, target).text, finding_node_name(model, lost).text);
+            finding_node_name(model, target).text, finding_node_name(model, lost).text,
+            model_node_is_lost(model->nodes[lost]) ? "doesn't answer" : "is not in sync");
 }
 
 /* --- earlier moves --- */

@@ -48,6 +48,7 @@ struct request {
     enum setting setting;
     unsigned instance;
     int64_t described_at; /* merged_at of the model that the dialog's text is from */
+    bool offers_repair;   /* there was a safe one when the dialog was opened */
     bool lossy;           /* the user accepts that keys of these slots may be lost */
     bool merges;          /* the user wants their leftovers to be merged */
 };
@@ -258,7 +259,9 @@ static void action_update_problem(
     } else if (request->described_at != tui->model->merged_at) {
         request->described_at = tui->model->merged_at;
         choice_dialog_clear_text(dialog);
-        action_describe_problem(dialog, tui->model, finding);
+        if (action_describe_problem(dialog, tui->model, finding) && !request->offers_repair)
+            choice_dialog_set_warning(
+                dialog, "There is a safe repair now. Open this dialog again to choose it.");
     }
 }
 
@@ -279,8 +282,8 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     request->instance = finding->instance;
     if (finding->slots != NULL)
         request->slots = *finding->slots;
-    bool safe = action_describe_problem(dialog, model, finding);
-    action_add_answers(dialog, model, finding, safe);
+    request->offers_repair = action_describe_problem(dialog, model, finding);
+    action_add_answers(dialog, model, finding, request->offers_repair);
     choice_dialog_set_update(dialog, action_update_problem);
     choice_dialog_open(tui, dialog, action_take_repair, request);
 }

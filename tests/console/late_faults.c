@@ -147,6 +147,7 @@ Test(console_late_faults, resume_notices_that_a_dropped_replica_has_taken_over, 
     wait_until(20000, node_in_sync(target, replica));
     cr_expect(wait_for(20000, (slotctl("-p %d --json check", port), slotctl_printed("keys-lost"))),
         "%s", slotctl_output);
+    cr_expect(strstr(file_read(output, NULL), "is not in sync"), "%s", file_read(output, NULL));
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
 
     node_kill(target);
