@@ -43,9 +43,10 @@ struct plan_node {
     char letter[4];               /* of its shard; empty: none */
     char run_id[NODE_ID_LEN + 1]; /* empty: not known */
     bool primary;
-    bool lacks_aof;                             /* so it may lose keys in a restart */
-    bool is_barred;                             /* PLAN_BAR_ELECTION is in effect */
-    bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
+    bool lacks_aof;             /* so it may lose keys in a restart */
+    bool is_barred;             /* PLAN_BAR_ELECTION is in effect */
+    bool has_saved;             /* a snapshot has all keys that the plan moves to it */
+    bool keeps_unclaimed_slots; /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
     unsigned slots_before, slots_after;

@@ -83,6 +83,10 @@ static void plan_risks_note_snapshot(
     struct plan *plan, const struct model *model, const struct plan_build_move *move)
 {
     const struct model_node *source = model->nodes[move->from], *target = model->nodes[move->to];
+    if (plan->nodes[move->step->peer].slots_after == 0 &&
+        guard_relies_on_snapshots(model, move->to))
+        plan_note(plan, "before a primary gives up its last slot, all other primaries that rely on "
+                        "snapshots run BGSAVE");
     if (source->figures.keys <= 0)
         return;
     if (guard_relies_on_snapshots(model, move->to))

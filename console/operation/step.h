@@ -33,7 +33,7 @@ struct step_sample {
 
 enum step_save_result {
     STEP_SAVE_DONE,
-    STEP_SAVE_UNFINISHED, /* the time limit has passed, or the operation is being cancelled */
+    STEP_SAVE_UNFINISHED, /* a time limit, a cancellation or a failover has ended the wait */
     STEP_SAVE_DENIED,     /* BGSAVE has been renamed, or the user may not run it */
     STEP_SAVE_FAILED,     /* the node couldn't write the file */
     STEP_SAVE_ABORTED,    /* the node has stopped the save, has restarted or doesn't answer */
@@ -44,6 +44,7 @@ typedef void step_save_done(
 
 /* A BGSAVE, see step_save.c. */
 struct step_save {
+    int node; /* of the plan */
     step_save_done *done;
     int64_t started, ordered_at; /* client_now() */
     int64_t limit_ms;
@@ -304,10 +305,10 @@ void step_command(struct operation *operation);
 void step_command_fail(struct operation *operation, int node, const char *error);
 void step_save(struct operation *operation);
 enum { STEP_SAVE_BRIEF_MS = 10000 }; /* the limit if no other file is about to be overwritten */
-/* Saves the node of the current step, and calls `done` once, from the loop. It uses the timer of
+/* Makes a node of the plan save, and calls `done` once, from the loop. It uses the timer of
  * step_later. */
-void step_save_start(struct operation *operation, int64_t limit_ms, step_save_done *done);
-/* Logs that the operation continues without that save. */
+void step_save_start(struct operation *operation, int node, int64_t limit_ms, step_save_done *done);
+/* Logs why that save has not succeeded. */
 void step_save_warn(struct operation *operation, const char *why);
 /* Whether the step is a failover whose replica saves first. If so, step_guard is called later. */
 bool step_save_successor(struct operation *operation);

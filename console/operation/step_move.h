@@ -168,11 +168,13 @@ struct move_last {
     unsigned tries;               /* recounts that were incomplete */
 };
 
-/* The snapshots of the target, see step_move_save.c. */
+/* See step_move_save.c. */
 struct move_save {
-    bool is_pending;                        /* no slot is begun meanwhile */
-    bool has_reached_last, has_reached_end; /* the two points at which the target may save */
-    int64_t keys_done;                      /* of the whole, when the last save began */
+    bool is_pending;   /* no slot is begun meanwhile */
+    bool is_final;     /* the node that is saving receives no more slots */
+    bool has_ended;    /* all slots have moved */
+    int next;          /* the next node that may have to save before the last slot */
+    int64_t keys_done; /* of the whole, when the target last began to save */
 };
 
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */
@@ -409,11 +411,14 @@ void step_roles_check_run_id(struct operation *operation, int node, struct bytes
  * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
 bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
 
-/* --- step_move_save.c: both return whether a save has begun; step_move_begin follows it --- */
+/* --- step_move_save.c --- */
 
-/* To be called before slots begin to move. */
+/* guard_relies_on_snapshots for a node of the plan. */
+bool step_move_save_applies(const struct operation *operation, int node);
+/* To be called before slots begin to move. Returns whether a save has begun; step_move_begin is
+ * called when it has ended. */
 bool step_move_save_before_last(struct operation *operation);
-/* To be called when all slots have moved, and their keys have been compared. */
+/* The same when all slots have moved, and their keys have been compared. */
 bool step_move_save_after_last(struct operation *operation);
 
 /* --- step_move_room.c --- */

@@ -168,6 +168,7 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     step_count_report_evictions(operation, shortfall->evicted);
     if (!count->are_lost && ((operation->cancelling && operation->move->replicas.are_absent) ||
                                 step_move_empties_source(operation) ||
+                                step_move_save_applies(operation, operation->move->target) ||
                                 interrupted_find_drained(operation->options.model,
                                     &count->record.ids[MOVE_SOURCE]) != MODEL_NOBODY)) {
         /* The target may still fail before the operation ends. */

@@ -1,76 +1,98 @@
 /* A target that only takes snapshots would lose the moved keys in a crash, however old they are. So
- * it saves after its last move. A source that is emptied overwrites its own files, so its targets
- * save after each move and before its last slot, and the move waits for as long as that takes. */
+ * it saves after its last move.
+ *
+ * A source that is emptied overwrites its own files. Earlier runs and other tools may have moved
+ * its keys anywhere, so all remaining primaries save before its last slot leaves, one at a time. */
 #include "common/text.h"
 #include "console/model/guard.h"
 #include "console/operation/step_move.h"
 
-static void step_move_save_on_done(
-    struct operation *operation, enum step_save_result result, const char *why)
-{
-    struct step_move *move = operation->move;
-    move->save.is_pending = false;
-    if (result == STEP_SAVE_DENIED || result == STEP_SAVE_UNFINISHED) {
-        step_save_warn(operation, why);
-    } else if (result != STEP_SAVE_DONE && !move->failing) {
-        text_print(move->failure, sizeof move->failure,
-            "copy the files of %s, because the moved keys may not be on the disk of %s: %s",
-            step_node_name(operation, move->source), step_node_name(operation, move->target), why);
-        move->failed_at = move->target;
-        move->failing = true;
-    }
-    step_move_begin(operation);
-}
-
-static bool step_move_save_is_last_arrival(const struct operation *operation)
+static bool step_move_save_has_all(const struct operation *operation, int node)
 {
     const struct plan *plan = &operation->plan;
     for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count; step++)
-        if (step->kind == PLAN_MOVE && step->node == operation->move->target &&
+        if (step->kind == PLAN_MOVE && step->node == node &&
             !slot_set_is_subset(step->slots, &operation->whole->moved))
             return false;
     return true;
 }
 
-static bool step_move_save_drains(const struct operation *operation)
-{
-    return operation->plan.nodes[operation->move->source].slots_after == 0 &&
-           !step_current(operation)->left_behind;
-}
-
-/* Returns whether a save has begun. */
-static bool step_move_save_begin(struct operation *operation)
+static void step_move_save_on_done(
+    struct operation *operation, enum step_save_result result, const char *why)
 {
     struct step_move *move = operation->move;
-    int target = step_node_index(operation, move->target);
-    if (target == MODEL_NOBODY || !guard_relies_on_snapshots(operation->options.model, target))
+    int node = operation->save.node;
+    move->save.is_pending = false;
+    if (result == STEP_SAVE_DONE) {
+        operation->plan.nodes[node].has_saved |= move->save.is_final;
+    } else if (result == STEP_SAVE_DENIED || (result == STEP_SAVE_UNFINISHED &&
+                                                 (move->save.has_ended || operation->cancelling))) {
+        step_save_warn(operation, why);
+    } else if (!move->failing) {
+        text_print(move->failure, sizeof move->failure,
+            "copy the files of %s, because keys that have left it may not be on the disk of %s: %s",
+            step_node_name(operation, move->source), step_node_name(operation, node), why);
+        move->failed_at = node;
+        move->failing = true;
+    }
+    step_move_begin(operation);
+}
+
+bool step_move_save_applies(const struct operation *operation, int node)
+{
+    int index = step_node_index(operation, node);
+    return index != MODEL_NOBODY && guard_relies_on_snapshots(operation->options.model, index);
+}
+
+static void step_move_save_begin(struct operation *operation, int node, int64_t limit_ms)
+{
+    struct move_save *save = &operation->move->save;
+    save->is_pending = true;
+    save->is_final = step_move_save_has_all(operation, node);
+    if (node == operation->move->target)
+        save->keys_done = operation->whole->keys_done;
+    step_save_start(operation, node, limit_ms, step_move_save_on_done);
+}
+
+/* A node that has failed over since its save is asked again, which stops the move. */
+static bool step_move_save_is_due(const struct operation *operation, int node)
+{
+    const struct plan_node *planned = &operation->plan.nodes[node];
+    const struct model_node *known = step_node_in_model(operation, node);
+    if (planned->slots_after == 0 || !step_move_save_applies(operation, node))
         return false;
-    move->save.is_pending = true;
-    move->save.keys_done = operation->whole->keys_done;
-    step_save_start(operation, step_move_save_drains(operation) ? INT64_MAX : STEP_SAVE_BRIEF_MS,
-        step_move_save_on_done);
-    return true;
+    return plan_moves_keys_of(&operation->plan, node)
+               ? !planned->has_saved || known->replica
+               : !planned->has_saved && !model_node_is_lost(known);
 }
 
 bool step_move_save_before_last(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    if (move->save.has_reached_last || move->busy > 0 || slot_set_count(&move->left) != 1 ||
-        !step_move_save_drains(operation) || !step_move_empties_source(operation))
+    if (move->busy > 0 || slot_set_count(&move->left) != 1 ||
+        step_current(operation)->left_behind || !step_move_empties_source(operation))
         return false;
-    move->save.has_reached_last = true;
-    return step_move_save_begin(operation);
+    while (move->save.next < (int)operation->plan.node_count) {
+        int node = move->save.next++;
+        if (step_move_save_is_due(operation, node)) {
+            step_move_save_begin(operation, node, INT64_MAX);
+            return true;
+        }
+    }
+    return false;
 }
 
 bool step_move_save_after_last(struct operation *operation)
 {
-    struct move_save *save = &operation->move->save;
-    if (save->has_reached_end)
+    struct step_move *move = operation->move;
+    if (move->save.has_ended)
         return false;
-    save->has_reached_end = true;
-    bool has_new_keys = operation->whole->keys_done > save->keys_done ||
+    move->save.has_ended = true;
+    bool has_new_keys = operation->whole->keys_done > move->save.keys_done ||
                         operation->whole->has_uncounted || step_current(operation)->resumed;
-    return has_new_keys &&
-           (step_move_save_drains(operation) || step_move_save_is_last_arrival(operation)) &&
-           step_move_save_begin(operation);
+    if (!has_new_keys || !step_move_save_applies(operation, move->target) ||
+        !(step_move_save_has_all(operation, move->target) || step_move_empties_source(operation)))
+        return false;
+    step_move_save_begin(operation, move->target, STEP_SAVE_BRIEF_MS);
+    return true;
 }

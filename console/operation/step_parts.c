@@ -158,7 +158,8 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
     int entry = move->failing && move->failed_at != move->target ? move->target : move->source;
     if (move->failing || operation->parts->count > 1)
         step_parts_write_state(operation);
-    if (move->count.are_lost && operation->slots_done == operation->slots_total)
+    if ((move->count.are_lost || move->save.has_ended) &&
+        operation->slots_done == operation->slots_total)
         step_parts_advise_check(operation, entry); /* nothing is left to resume */
     else
         step_write_resume(operation, entry);

@@ -15,7 +15,11 @@ static void step_save_wait(struct operation *operation)
 {
     const struct step_save *save = &operation->save;
     int64_t waited = client_now() - save->started;
-    if (operation->cancelling || waited >= save->limit_ms)
+    const struct model_node *peer = step_node_in_model(operation, step_current(operation)->peer);
+    if (peer != NULL && peer->health == MODEL_FAILED) /* the operation would block its recovery */
+        save->done(operation, STEP_SAVE_UNFINISHED,
+            "slotctl has stopped waiting for its snapshot, because a node has failed");
+    else if (operation->cancelling || waited >= save->limit_ms)
         save->done(operation, STEP_SAVE_UNFINISHED,
             save->has_begun ? "its BGSAVE is still running"
                             : "it is busy with another snapshot, so run BGSAVE there later");
@@ -74,9 +78,13 @@ static void step_save_on_info(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct step_save *save = &operation->save;
-    struct bytes info, id = { "", 0 };
+    struct bytes info, role, id = { "", 0 };
     if (error != NULL || !reply_text(reply, &info)) {
         save->done(operation, STEP_SAVE_ABORTED, error != NULL ? error : "unexpected reply");
+    } else if (step_current(operation)->kind == PLAN_MOVE && reply_field(info, "role", &role) &&
+               bytes_is(role, "slave")) {
+        save->done(operation, STEP_SAVE_UNFINISHED,
+            "it has failed over, so run BGSAVE on the new primary");
     } else if (reply_field_number(info, "rdb_bgsave_in_progress", 0) != 0 ||
                reply_field_number(info, "aof_rewrite_in_progress", 0) != 0) {
         step_save_wait(operation);
@@ -94,23 +102,23 @@ static void step_save_on_info(
 
 static void step_save_poll(struct operation *operation)
 {
-    step_ask_words(operation, step_current(operation)->node, step_save_on_info, NULL, "INFO", NULL);
+    step_ask_words(operation, operation->save.node, step_save_on_info, NULL, "INFO", NULL);
 }
 
-void step_save_start(struct operation *operation, int64_t limit_ms, step_save_done *done)
+void step_save_start(struct operation *operation, int node, int64_t limit_ms, step_save_done *done)
 {
-    const struct plan_step *step = step_current(operation);
-    if (step->kind != PLAN_SAVE)
-        step_log(operation, "%s saves its data (BGSAVE)", step_node_name(operation, step->node));
-    operation->save =
-        (struct step_save){ .done = done, .started = client_now(), .limit_ms = limit_ms };
+    if (step_current(operation)->kind != PLAN_SAVE)
+        step_log(operation, "%s saves its data (BGSAVE)", step_node_name(operation, node));
+    operation->save = (struct step_save){
+        .node = node, .done = done, .started = client_now(), .limit_ms = limit_ms
+    };
     step_save_poll(operation);
 }
 
 void step_save_warn(struct operation *operation, const char *why)
 {
-    step_log(operation, "warning: continuing without a new RDB file on %s: %s",
-        step_node_name(operation, step_current(operation)->node), why);
+    step_log(operation, "warning: %s has no new RDB file: %s",
+        step_node_name(operation, operation->save.node), why);
 }
 
 /* --- as a step --- */
@@ -139,7 +147,7 @@ static void step_save_end_step(
 
 void step_save(struct operation *operation)
 {
-    step_save_start(operation, INT64_MAX, step_save_end_step);
+    step_save_start(operation, step_current(operation)->node, INT64_MAX, step_save_end_step);
 }
 
 /* --- before a planned failover --- */
@@ -160,6 +168,6 @@ bool step_save_successor(struct operation *operation)
     if (step->kind != PLAN_FAILOVER_STEP || operation->plan.mode != PLAN_FAILOVER_PLAIN ||
         replica == MODEL_NOBODY || !guard_saves_successor(operation->options.model, replica))
         return false;
-    step_save_start(operation, STEP_SAVE_BRIEF_MS, step_save_on_successor);
+    step_save_start(operation, step->node, STEP_SAVE_BRIEF_MS, step_save_on_successor);
     return true;
 }

@@ -162,5 +162,5 @@ Test(console_late_faults, a_primary_that_cannot_save_does_not_block_a_forced_syn
     int port = node_port(cluster->nodes[1]);
     cr_expect_eq(slotctl("-p %d --yes rolling --at %d --full-sync %d true", port, port, port), 0,
         "%s", slotctl_output);
-    cr_expect(slotctl_printed("without a new RDB file"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has no new RDB file"), "%s", slotctl_output);
 }

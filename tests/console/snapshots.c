@@ -59,7 +59,7 @@ Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
     struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");
     cluster_fill(cluster, "{06S}", 10);
     cr_expect_eq(reshard(cluster->nodes[1], "0"), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("without a new RDB file"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has no new RDB file"), "%s", slotctl_output);
 }
 
 Test(console_snapshots, a_replica_of_redis_saves_before_it_takes_over, CASE_TEST)
@@ -108,4 +108,17 @@ Test(console_snapshots, a_shard_without_persistence_is_not_left_with_one_copy_si
     slotctl("-p %d -n reshard --to %d --slots 10", port, port);
     cr_expect(slotctl_printed("has no running replica"), "%s", slotctl_output);
     expect_keys_after_crash(primary, keys);
+}
+
+Test(console_snapshots, a_primary_is_not_emptied_until_an_earlier_target_has_saved, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    cluster_fill(cluster, "{06S}", 10);
+    const char *obstacle = block_saves(cluster->nodes[1]);
+    cr_assert_eq(reshard(cluster->nodes[1], "0"), 1, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("resume"), "%s", slotctl_output);
+    cr_assert_eq(reshard(cluster->nodes[2], "1-5460"), 1, "%s", slotctl_output);
+    rmdir(obstacle);
+    cr_assert_eq(reshard(cluster->nodes[2], "1-5460"), 0, "%s", slotctl_output);
+    expect_keys_after_crash(cluster->nodes[1], 10);
 }
