@@ -320,9 +320,9 @@ check: deps ## run the long tests, and most others with sanitizers and valgrind
 		-g asan-unit -e TESTS=sanitized -e TEST_SLOWNESS=2 $(UNIT_asan) \
 		-g fuzz $(call FUZZ_RUNS,$(OUT_asan))
 
-SERVERS ?= $(OUT_release)/slotd build/peers/valkey/server build/peers/redis-8.6/server
+SERVERS ?= $(OUT_release)/slotd $(shell command -v redis-server) build/peers/valkey/server build/peers/redis-8.6/server
 .PHONY: check-every-case
-check-every-case: deps ## run all combinations of outages, and all pairs of operations, on slotd, Valkey and Redis 8.6; SERVERS="PATH ...": on these
+check-every-case: deps ## run all combinations of outages, and all pairs of operations, on slotd, Redis and Valkey; SERVERS="PATH ...": on these
 	$(BUILT) VARIANT=release all $(OUT_release)/tests/console/recovery $(OUT_release)/tests/console/at_once
 	for server in $(SERVERS); do \
 		[ -e $$server ] || { echo "$$server is missing: skipped"; continue; }; \

@@ -329,6 +329,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
             (bytes_is(value, "aof") && reply_field_number(info, "loaded_keys", -1) == 0));
     build_read_replid(info, "last_copy_replid", figures->copy_replid);
     build_read_replid(info, "data_origin", figures->origin);
+    figures->restarts_with_aof = reply_field_number(info, "aof_enabled_at_restart", 0) != 0;
     figures->restarts_without_aof = reply_field_number(info, "aof_enabled_at_restart", 1) == 0;
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(

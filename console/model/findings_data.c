@@ -403,6 +403,25 @@ static void findings_add_temporary_aof(
         finding->severity = FINDING_NOTE;
 }
 
+/* CONFIG SET has disabled the append-only file, but a restart would still prefer it. */
+static void findings_add_stale_aof(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    struct format keys;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s may come back without its %s after a restart: appendonly was disabled at run time, so "
+        "it would load an outdated append-only file",
+        finding_node_name(model, index).text, format_keys(&keys, node->figures.keys));
+    finding->once = true;
+    finding_advise(finding,
+        "run CONFIG SET appendonly yes on it. Alternatively, run BGSAVE%s, and make sure that "
+        "neither its command line nor an included file sets appendonly yes",
+        node->figures.lacks_config_file ? "" : " and CONFIG REWRITE");
+    if (setting_evicts_any_key(&node->settings))
+        finding->severity = FINDING_NOTE;
+}
+
 static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -419,11 +438,17 @@ static void findings_find_unsaved(
         bool is_temporary = node->figures.aof == MODEL_AOF_COMPLETE &&
                             node->figures.restarts_without_aof &&
                             setting_saving(&node->settings, false) == MODEL_SAVES_NOTHING;
+        bool is_stale = node->figures.aof == MODEL_AOF_OFF && node->figures.restarts_with_aof &&
+                        !node->figures.loading && model_node_saving(node) == MODEL_SAVES_RDB;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
             node->figures.keys <= 0 ||
-            !(is_uncertain || is_temporary || recovery_saves_nothing(node)) ||
+            !(is_uncertain || is_stale || is_temporary || recovery_saves_nothing(node)) ||
             findings_has_holder(model, i))
             continue;
+        if (is_stale) {
+            findings_add_stale_aof(row, model, findings, i);
+            continue;
+        }
         if (is_temporary) {
             findings_add_temporary_aof(row, model, findings, i);
             continue;
@@ -461,15 +486,20 @@ static void findings_find_no_snapshot(
     struct format keys;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
+        bool skips_save = strstr(node->settings.values[SETTING_ON_SIGTERM], "nosave") != NULL;
+        bool has_none = recovery_awaits_first_save(node);
+        bool may_be_empty = skips_save && model_node_saving(node) == MODEL_SAVES_RDB &&
+                            node->figures.unsaved_changes >= node->figures.keys;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
-            node->figures.keys <= 0 || node->figures.loading || !recovery_awaits_first_save(node) ||
+            node->figures.keys <= 0 || node->figures.loading || !(has_none || may_be_empty) ||
             findings_has_holder(model, i))
             continue;
-        bool skips_save = strstr(node->settings.values[SETTING_ON_SIGTERM], "nosave") != NULL;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "%s could lose %s in a %s: it has not saved an RDB snapshot since it started empty",
-            finding_node_name(model, i).text, format_keys(&keys, node->figures.keys),
-            skips_save ? "restart (shutdown-on-sigterm nosave)" : "crash");
+        struct finding *finding =
+            finding_add(findings, row, model, i, "%s could lose %s in a %s: %s",
+                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys),
+                skips_save ? "restart (shutdown-on-sigterm nosave)" : "crash",
+                has_none ? "it has not saved an RDB snapshot since it started empty"
+                         : "all of them may have changed since its last RDB snapshot");
         if (skips_save)
             finding->severity = FINDING_WARNING;
         finding->once = true; /* never "resolved": it also ends if the keys are lost */

@@ -469,16 +469,10 @@ static int64_t lost_keys_count_unsaved(
     const struct model_figures *figures = &node->figures;
     bool had_aof = seen->saving == MODEL_SAVES_AOF, has_aof = figures->aof != MODEL_AOF_OFF;
     if (seen != &node->last_seen || seen->is_replica || lost_keys_is_same_process(seen, node) ||
-        (had_aof && has_aof) || lost_keys_has_comparable_offset(seen, node))
+        figures->loaded_keys <= 0 || (had_aof && has_aof) ||
+        lost_keys_has_comparable_offset(seen, node))
         return 0;
     int64_t age = lost_keys_age(model, seen);
-    /* The cautious estimate counts all keys as expired, although their average TTL hasn't passed. */
-    bool lacks_volatile_keys = figures->loaded_keys == 0 && !has_aof &&
-                               figures->second_offset <= 0 &&
-                               lost_keys_count_unexpired(model, seen) == 0 &&
-                               age < seen->average_ttl && !lost_keys_any_has_emptied(model);
-    if (figures->loaded_keys <= 0 && !lacks_volatile_keys)
-        return 0;
     int64_t missing =
         lost_keys_count_missing(seen, node, figures->loaded_keys, age - figures->uptime * 1000);
     if (had_aof || has_aof) /* after an AOF load, loaded_keys counts only the base file */
@@ -487,7 +481,20 @@ static int64_t lost_keys_count_unsaved(
     if (!(is_exact || lost_keys_are_many(seen, missing)) || missing > seen->unsaved_changes ||
         lost_keys_was_flushed(model))
         return 0;
-    return lacks_volatile_keys ? seen->keys : missing;
+    return missing;
+}
+
+/* Whether a primary has restarted empty within the average TTL of its keys, although the cautious
+ * estimate counts them all as expired. */
+static bool lost_keys_lacks_volatile(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen == &node->last_seen && !seen->is_replica && seen->keys > FEW &&
+           !lost_keys_is_same_process(seen, node) && !lost_keys_has_comparable_offset(seen, node) &&
+           recovery_started_empty(node) && node->figures.second_offset <= 0 &&
+           lost_keys_count_unexpired(model, seen) == 0 &&
+           lost_keys_age(model, seen) < seen->average_ttl && !lost_keys_any_has_emptied(model) &&
+           !lost_keys_was_flushed(model);
 }
 
 /* Whether the primary has continued this data set. A restart from an append-only file changes the
@@ -556,6 +563,8 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
         fate.lost = seen->keys - lost_keys_count_left(model, seen, node);
+    else if (lost_keys_lacks_volatile(model, seen, node))
+        fate.lost = seen->keys;
     int64_t unsaved = lost_keys_count_unsaved(model, seen, node);
     fate.lost = MAX(fate.lost, unsaved);
     bool awaits_holder = fate.holder != MODEL_NOBODY && !lost_keys_stands_in(model, fate.holder);

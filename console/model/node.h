@@ -113,8 +113,9 @@ struct model_figures {
     /* A random ID that slotd gives a shard's data when its primary starts empty, or "none". Other
      * servers leave it empty. */
     char origin[41];
-    bool restarts_without_aof; /* unless its configuration was edited; only slotd reports it */
-    bool lacks_config_file;    /* what CONFIG SET changes is lost in a restart */
+    /* Unless its configuration was edited. Only slotd reports this; otherwise both are false. */
+    bool restarts_with_aof, restarts_without_aof;
+    bool lacks_config_file; /* what CONFIG SET changes is lost in a restart */
     enum model_aof aof;
     int64_t saves;                     /* RDB files written since its start; -1: it doesn't say */
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */

@@ -517,7 +517,9 @@ void config_change_free(struct config_change *change)
 const char *config_change_note(const char *directive)
 {
     return strcmp(directive, "appendonly") == 0
-               ? "when this is turned on, Redis and Valkey delete an older append-only file"
+               ? "when this is turned on, Redis and Valkey delete an older append-only file. "
+                 "Unless the configuration file is changed, too, a restart loads the wrong file, "
+                 "and can lose all keys"
                : NULL;
 }
 

@@ -16,7 +16,8 @@ static void step_save_wait(struct operation *operation)
     const struct step_save *save = &operation->save;
     int64_t waited = client_now() - save->started;
     const struct model_node *peer = step_node_in_model(operation, step_current(operation)->peer);
-    if (peer != NULL && peer->health == MODEL_FAILED) /* the operation would block its recovery */
+    /* The lock of the operation would block the recovery of a failed node. */
+    if (peer != NULL && (peer->health == MODEL_FAILED || peer->contact == MODEL_PORT_CLOSED))
         save->done(operation, STEP_SAVE_UNFINISHED,
             "slotctl has stopped waiting for its snapshot, because a node has failed");
     else if (operation->cancelling || waited >= save->limit_ms)

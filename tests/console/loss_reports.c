@@ -801,3 +801,28 @@ Test(loss_reports, an_aof_that_a_restart_would_ignore_is_a_warning, CASE_TEST)
     cr_expect_not(
         slotctl_finds(scratch_printf("-p %d", node_port(node)), "nothing-saved", "warning", ""));
 }
+
+Test(loss_reports, a_restart_from_an_outdated_file_is_a_warning, CASE_TEST)
+{
+    struct node *node =
+        node_start_owner("maxmemory-policy noeviction\nsave 3600 1\nappendonly yes\n");
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "OK", "SET key 1");
+    expect_found(node_port(node), "nothing-saved", "warning", "disabled at run time");
+    node_expect(node, "OK", "CONFIG SET shutdown-on-sigterm nosave");
+    expect_found(node_port(node), "no-snapshot", "warning", "since its last RDB snapshot");
+}
+
+Test(loss_reports, a_restart_without_keys_that_have_an_expiry_is_a_warning, LONG_TEST)
+{
+    struct node *node = node_start_owner("");
+    for (int i = 0; i < 200; i++)
+        node_expect(node, "OK", "SET session:%d x EX 40", i);
+    wait_until(20000, strstr(node_text(node, "INFO keyspace"), "avg_ttl=0") == NULL);
+    slotctl("-p %d check", node_port(node));
+    wait_until(30000, node_integer(node, "TTL session:0") < 27);
+    node_kill(node);
+    node_restart(node);
+    expect_found(node_port(node), "keys-lost", "warning", "200 of 200");
+}
