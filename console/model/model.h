@@ -146,7 +146,8 @@ bool model_reaches_announced_address(const struct model *model);
 /* --- finding nodes (model_names.c); all return an index, or MODEL_NOBODY --- */
 
 /* A node that answers, if possible one with slots: others may have left the cluster a moment ago,
- * or were never in it. If none answers, the first node. */
+ * or were never in it. One that is below maxclients is preferred. If none answers, the first
+ * node. */
 int model_any_node(const struct model *model);
 int model_find_id(const struct model *model, const struct node_id *id);
 /* The same for the node in that line of a view. This is much faster in large clusters. */

@@ -186,8 +186,9 @@ bool model_find_nodes(
 
 static int model_rank_contact(const struct model_node *node)
 {
+    bool has_room = model_node_count_connections(node) < node->figures.clients_max;
     if (node->health == MODEL_UP)
-        return node->slot_count > 0 ? 3 : 2;
+        return node->slot_count > 0 ? 3 + has_room : 2;
     return node->contact == MODEL_ANSWERED;
 }
 

@@ -526,6 +526,21 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
     cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "test -e %s/7.damaged", state), 0);
 }
 
+Test(console_interrupted, the_file_of_an_operation_gets_its_name_by_a_rename, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *folder = scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME"));
+    int port = node_port(cluster->nodes[1]), watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    char events[4096];
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s", folder), 0);
+    cr_assert_geq(inotify_add_watch(watch, folder, IN_MOVED_TO), 0);
+    cr_assert_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", port, port), 0, "%s", slotctl_output);
+    cr_assert_gt(read(watch, events, sizeof events), 0);
+    cr_expect_str_eq(events + sizeof(struct inotify_event), "1");
+    close(watch);
+}
+
 Test(console_interrupted, all_damaged_files_are_set_aside_at_once, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
