@@ -443,7 +443,7 @@ static void findings_find_unsaved(
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
             node->figures.keys <= 0 ||
             !(is_uncertain || is_stale || is_temporary || recovery_saves_nothing(node)) ||
-            findings_has_holder(model, i))
+            (!is_stale && findings_has_holder(model, i)))
             continue;
         if (is_stale) {
             findings_add_stale_aof(row, model, findings, i);

@@ -103,8 +103,10 @@ struct guard_files guard_find_files(const struct model *model, int replica);
 /* For a reset, in addition to GUARD_DISCARD: fails if the replica is running, and the other nodes
  * are configured to save, but haven't succeeded yet. */
 bool guard_check_files(const struct model *model, int replica, struct error *error);
-/* Whether the node would restart from its last snapshot, and slotctl may make it take a new one. */
+/* Whether the node would restart from its last snapshot. */
 bool guard_relies_on_snapshots(const struct model *model, int index);
+/* guard_check_save for a snapshot that is only a precaution. It fails while any loss is reported. */
+bool guard_check_extra_save(const struct model *model, int index, struct error *error);
 /* Whether the replica should save before a planned failover: its snapshot may be older than the
  * files of its primary, which would copy that snapshot after a crash and restart of the replica. */
 bool guard_saves_successor(const struct model *model, int replica);

@@ -50,8 +50,18 @@ bool guard_check_files(const struct model *model, int replica, struct error *err
 
 bool guard_relies_on_snapshots(const struct model *model, int index)
 {
-    return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB &&
-           guard_check_save(model, index, NULL);
+    return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
+}
+
+/* A slot move that was cancelled, or made by another tool, leaves no record. */
+bool guard_check_extra_save(const struct model *model, int index, struct error *error)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->has_lost_keys)
+            return error_set(error,
+                "keys are missing, and BGSAVE could overwrite their last copy. Copy the RDB files "
+                "of all nodes, and then run slotctl check --dismiss");
+    return guard_check_save(model, index, error);
 }
 
 /* A node that hasn't saved yet reports its start as the time of its last save. */
@@ -65,6 +75,6 @@ bool guard_saves_successor(const struct model *model, int replica)
     bool may_be_older = own->saves == 0 || model_node_saving(primary) == MODEL_SAVES_AOF ||
                         (own->unsaved_changes > 0 && own->saved_at <= its->saved_at);
     return may_be_older && its->keys > 0 && model_node_saving(primary) > MODEL_SAVES_NOTHING &&
-           !recovery_notices_empty_primary(primary) && !primary->has_lost_keys &&
-           !primary->has_pending_loss && guard_check_save(model, index, NULL);
+           !recovery_notices_empty_primary(primary) && !primary->has_pending_loss &&
+           guard_check_extra_save(model, replica, NULL) && guard_check_save(model, index, NULL);
 }

@@ -489,12 +489,13 @@ static int64_t lost_keys_count_unsaved(
 static bool lost_keys_lacks_volatile(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
+    enum { LAG_MS = 10000 }; /* of avg_ttl, which is a moving average */
     return seen == &node->last_seen && !seen->is_replica && seen->keys > FEW &&
            !lost_keys_is_same_process(seen, node) && !lost_keys_has_comparable_offset(seen, node) &&
            recovery_started_empty(node) && node->figures.second_offset <= 0 &&
            lost_keys_count_unexpired(model, seen) == 0 &&
-           lost_keys_age(model, seen) < seen->average_ttl && !lost_keys_any_has_emptied(model) &&
-           !lost_keys_was_flushed(model);
+           lost_keys_age(model, seen) + LAG_MS < seen->average_ttl &&
+           !lost_keys_any_has_emptied(model) && !lost_keys_was_flushed(model);
 }
 
 /* Whether the primary has continued this data set. A restart from an append-only file changes the

@@ -42,7 +42,7 @@ struct move_recount {
     char cursor[MOVE_RECORD_NAME_SIZE];
     unsigned postponed;                /* records */
     bool has_counted;                  /* in this pass over the records */
-    bool is_done;                      /* with the first pass */
+    bool is_done;                      /* with a pass, and the next one has not begun */
     struct move_recount_source source; /* all zeroes: the moves of all sources are compared */
     struct error loss;                 /* the first that was found; empty: none */
 
@@ -517,7 +517,7 @@ static void move_recount_begin_pass(struct move_recount *recount)
 {
     recount->cursor[0] = '\0';
     recount->postponed = 0;
-    recount->has_counted = false;
+    recount->is_done = recount->has_counted = false;
     move_recount_open_next(recount);
 }
 
@@ -608,6 +608,12 @@ struct move_recount *move_recount_start_source(
     struct move_recount *recount = move_recount_start(model);
     recount->source = *source;
     return recount;
+}
+
+void move_recount_hurry(struct move_recount *recount)
+{
+    if (recount->is_done)
+        move_recount_later(recount, 0, move_recount_begin_pass);
 }
 
 void move_recount_stop(struct move_recount *recount)

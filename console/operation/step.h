@@ -304,12 +304,12 @@ void step_libraries_copy(struct operation *operation, void (*next)(struct operat
 void step_command(struct operation *operation);
 void step_command_fail(struct operation *operation, int node, const char *error);
 void step_save(struct operation *operation);
-enum { STEP_SAVE_BRIEF_MS = 10000 }; /* the limit if no other file is about to be overwritten */
+enum { STEP_SAVE_BRIEF_MS = 10000 }; /* the limit in operations that may be urgent */
 /* Makes a node of the plan save, and calls `done` once, from the loop. It uses the timer of
  * step_later. */
 void step_save_start(struct operation *operation, int node, int64_t limit_ms, step_save_done *done);
-/* Logs why that save has not succeeded. */
-void step_save_warn(struct operation *operation, const char *why);
+/* Logs that a node of the plan has not saved. */
+void step_save_warn(struct operation *operation, int node, const char *why);
 /* Whether the step is a failover whose replica saves first. If so, step_guard is called later. */
 bool step_save_successor(struct operation *operation);
 void step_tls(struct operation *operation);

@@ -17,17 +17,15 @@ static bool step_move_save_has_all(const struct operation *operation, int node)
     return true;
 }
 
-static void step_move_save_on_done(
-    struct operation *operation, enum step_save_result result, const char *why)
+static void step_move_save_end(
+    struct operation *operation, int node, enum step_save_result result, const char *why)
 {
     struct step_move *move = operation->move;
-    int node = operation->save.node;
-    move->save.is_pending = false;
     if (result == STEP_SAVE_DONE) {
         operation->plan.nodes[node].has_saved |= move->save.is_final;
     } else if (result == STEP_SAVE_DENIED || (result == STEP_SAVE_UNFINISHED &&
                                                  (move->save.has_ended || operation->cancelling))) {
-        step_save_warn(operation, why);
+        step_save_warn(operation, node, why);
     } else if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
             "copy the files of %s, because keys that have left it may not be on the disk of %s: %s",
@@ -35,6 +33,13 @@ static void step_move_save_on_done(
         move->failed_at = node;
         move->failing = true;
     }
+}
+
+static void step_move_save_on_done(
+    struct operation *operation, enum step_save_result result, const char *why)
+{
+    operation->move->save.is_pending = false;
+    step_move_save_end(operation, operation->save.node, result, why);
     step_move_begin(operation);
 }
 
@@ -44,14 +49,24 @@ bool step_move_save_applies(const struct operation *operation, int node)
     return index != MODEL_NOBODY && guard_relies_on_snapshots(operation->options.model, index);
 }
 
-static void step_move_save_begin(struct operation *operation, int node, int64_t limit_ms)
+/* Returns whether the save has begun. A repair must not delay the next one for long. */
+static bool step_move_save_begin(struct operation *operation, int node)
 {
     struct move_save *save = &operation->move->save;
+    struct error error;
+    if (!guard_check_extra_save(
+            operation->options.model, step_node_index(operation, node), &error)) {
+        step_move_save_end(operation, node, STEP_SAVE_UNFINISHED, error.text);
+        return false;
+    }
     save->is_pending = true;
     save->is_final = step_move_save_has_all(operation, node);
     if (node == operation->move->target)
         save->keys_done = operation->whole->keys_done;
-    step_save_start(operation, node, limit_ms, step_move_save_on_done);
+    bool is_brief = save->has_ended && operation->plan.kind == PLAN_REPAIR;
+    step_save_start(
+        operation, node, is_brief ? STEP_SAVE_BRIEF_MS : INT64_MAX, step_move_save_on_done);
+    return true;
 }
 
 /* A node that has failed over since its save is asked again, which stops the move. */
@@ -72,12 +87,10 @@ bool step_move_save_before_last(struct operation *operation)
     if (move->busy > 0 || slot_set_count(&move->left) != 1 ||
         step_current(operation)->left_behind || !step_move_empties_source(operation))
         return false;
-    while (move->save.next < (int)operation->plan.node_count) {
+    while (!move->failing && move->save.next < (int)operation->plan.node_count) {
         int node = move->save.next++;
-        if (step_move_save_is_due(operation, node)) {
-            step_move_save_begin(operation, node, INT64_MAX);
+        if (step_move_save_is_due(operation, node) && step_move_save_begin(operation, node))
             return true;
-        }
     }
     return false;
 }
@@ -90,9 +103,8 @@ bool step_move_save_after_last(struct operation *operation)
     move->save.has_ended = true;
     bool has_new_keys = operation->whole->keys_done > move->save.keys_done ||
                         operation->whole->has_uncounted || step_current(operation)->resumed;
-    if (!has_new_keys || !step_move_save_applies(operation, move->target) ||
-        !(step_move_save_has_all(operation, move->target) || step_move_empties_source(operation)))
-        return false;
-    step_move_save_begin(operation, move->target, STEP_SAVE_BRIEF_MS);
-    return true;
+    return has_new_keys && step_move_save_applies(operation, move->target) &&
+           (step_move_save_has_all(operation, move->target) ||
+               step_move_empties_source(operation)) &&
+           step_move_save_begin(operation, move->target);
 }

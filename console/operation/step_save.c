@@ -116,10 +116,10 @@ void step_save_start(struct operation *operation, int node, int64_t limit_ms, st
     step_save_poll(operation);
 }
 
-void step_save_warn(struct operation *operation, const char *why)
+void step_save_warn(struct operation *operation, int node, const char *why)
 {
-    step_log(operation, "warning: %s has no new RDB file: %s",
-        step_node_name(operation, operation->save.node), why);
+    step_log(
+        operation, "warning: %s has no new RDB file: %s", step_node_name(operation, node), why);
 }
 
 /* --- as a step --- */
@@ -135,7 +135,7 @@ static void step_save_end_step(
         step_end_cancelled(operation);
     } else if (step->is_optional ? result != STEP_SAVE_ABORTED
                                  : step->accepts_loss && result == STEP_SAVE_DENIED) {
-        step_save_warn(operation, why);
+        step_save_warn(operation, operation->save.node, why);
         step_done(operation);
     } else if (result == STEP_SAVE_DENIED && operation->plan.kind == PLAN_REMOVE) {
         error_set(&error,
@@ -158,7 +158,7 @@ static void step_save_on_successor(
     struct operation *operation, enum step_save_result result, const char *why)
 {
     if (result != STEP_SAVE_DONE && !operation->cancelling)
-        step_save_warn(operation, why);
+        step_save_warn(operation, operation->save.node, why);
     step_guard(operation);
 }
 

@@ -9,6 +9,7 @@
 #include "console/model/changes.h"
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/started.h"
 #include "console/tui/app.h"
@@ -115,8 +116,10 @@ static void tasks_take_event(void *context, const struct operation_event *event)
         event->kind != OPERATION_DONE)
         tasks_add_line(task, event->at_ms, event->text);
     tasks_update_model(tasks);
-    if (event->kind == OPERATION_DONE)
+    if (event->kind == OPERATION_DONE) {
+        move_recount_hurry(tasks->tui->recount);
         tasks_finished(tasks, task);
+    }
     tui_redraw(tasks->tui);
 }
 

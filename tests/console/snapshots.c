@@ -122,3 +122,15 @@ Test(console_snapshots, a_primary_is_not_emptied_until_an_earlier_target_has_sav
     cr_assert_eq(reshard(cluster->nodes[2], "1-5460"), 0, "%s", slotctl_output);
     expect_keys_after_crash(cluster->nodes[1], 10);
 }
+
+Test(console_snapshots, no_snapshot_is_replaced_while_keys_are_missing, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    cluster_fill(cluster, "k", 300);
+    slotctl("-p %d check", cluster_first_port(cluster));
+    expect_keys_after_crash(cluster->nodes[1], 0);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(reshard(cluster->nodes[2], "0-5460"), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("5460 of 5461 slots were moved"), "%s", slotctl_output);
+    cr_expect_eq(node_info_number(cluster->nodes[2], "rdb_saves"), 0);
+}

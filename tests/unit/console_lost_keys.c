@@ -373,11 +373,11 @@ Test(console_lost_keys, between_two_runs_a_restart_without_data_is_a_loss)
     come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=5461,expires=0")
         ->last_seen.unsaved_changes = 1;
     cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "an older RDB file") != NULL);
-    for (int minutes = 10; minutes <= 1000; minutes *= 100) {
+    for (int minutes = 1; minutes <= 1000; minutes *= 10) {
         struct model_node *node = come_back(scratch_printf("%s\r\nexpired_keys:0", restarted));
         node->last_seen.expires = ALL;
         node->last_seen.average_ttl = minutes * 60000L;
-        cr_expect_eq(compare(&loss), minutes == 10 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
+        cr_expect_eq(compare(&loss), minutes == 1 ? LOST_KEYS_NONE : LOST_KEYS_LOST);
     }
     come_back(restarted)->last_seen.slots *= 2;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "a large reshard");
