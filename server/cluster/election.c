@@ -454,6 +454,8 @@ void election_take_over(struct cluster *cluster)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
     ownership_mark_foreign_keys(cluster, link.age >= 0 && !link.primary_lost_data);
+    if (link.primary_lost_data)
+        ownership_close_empty_leftovers(cluster);
     outgoing_pong_to_all_before(cluster, old);
     manual_failover_end(cluster);
 }

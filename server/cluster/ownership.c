@@ -158,6 +158,14 @@ void ownership_mark_foreign_keys(struct cluster *cluster, bool was_in_sync)
             ownership_set_leftover(cluster, slot, true);
 }
 
+void ownership_close_empty_leftovers(struct cluster *cluster)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(&cluster->slots.leftovers, slot) &&
+            cluster->host.count_keys(cluster->host.context, slot) == 0)
+            ownership_set_importing(cluster, slot, NULL);
+}
+
 void ownership_end_all_moves(struct cluster *cluster)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {

@@ -41,6 +41,9 @@ void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_left
  * owns nor imports. If it had synchronized with the old primary, only departed slots are marked:
  * other keys may be the only copy, as in an unfinished import. */
 void ownership_mark_foreign_keys(struct cluster *cluster, bool was_in_sync);
+/* After a takeover from a primary that has loaded an older file, closes the slots that are importing
+ * only because of the keys in that file. */
+void ownership_close_empty_leftovers(struct cluster *cluster);
 void ownership_end_all_moves(struct cluster *cluster); /* and forgets all leftovers */
 
 /* The node is about to be forgotten: its slots lose their owner, moves from and to it end. */

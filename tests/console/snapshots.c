@@ -134,3 +134,18 @@ Test(console_snapshots, no_snapshot_is_replaced_while_keys_are_missing, CASE_TES
     cr_expect(slotctl_printed("5460 of 5461 slots were moved"), "%s", slotctl_output);
     cr_expect_eq(node_info_number(cluster->nodes[2], "rdb_saves"), 0);
 }
+
+Test(console_snapshots, an_old_snapshot_of_the_source_opens_no_slot_on_its_successor, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, SNAPSHOTS "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *replica = cluster_replica_of(cluster, source);
+    cluster_fill(cluster, "k", 3000);
+    node_expect(source, "OK", "SAVE");
+    cr_assert_eq(reshard(cluster->nodes[1], "0-99"), 0, "%s", slotctl_output);
+    cluster_fill(cluster, "later", 300);
+    wait_until(20000, node_in_sync(replica, source));
+    node_kill(source);
+    node_restart(source);
+    wait_until(30000, node_has_role(replica, "master"));
+    cr_expect_null(strstr(node_text(replica, "CLUSTER NODES"), "-<-"));
+}
