@@ -170,11 +170,12 @@ struct move_last {
 
 /* See step_move_save.c. */
 struct move_save {
-    bool is_pending;   /* no slot is begun meanwhile */
-    bool is_final;     /* the node that is saving receives no more slots */
-    bool has_ended;    /* all slots have moved */
-    int next;          /* the next node that may have to save before the last slot */
-    int64_t keys_done; /* of the whole, when the target last began to save */
+    bool is_pending;       /* no slot is begun meanwhile */
+    bool is_final;         /* the node that is saving receives no more slots */
+    bool has_ended;        /* all slots have moved */
+    int next;              /* before the last slot: the position in two passes over the nodes */
+    struct slot_set moved; /* by the whole, when these passes began */
+    int64_t keys_done;     /* of the whole, when the target last began to save */
 };
 
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */

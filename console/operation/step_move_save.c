@@ -2,7 +2,8 @@
  * it saves after its last move.
  *
  * A source that is emptied overwrites its own files. Earlier runs and other tools may have moved
- * its keys anywhere, so all remaining primaries save before its last slot leaves, one at a time. */
+ * its keys anywhere, so all remaining primaries save before its last slot leaves, one at a time.
+ * Targets go first: until they have saved, the old snapshot of another source has their keys. */
 #include "common/text.h"
 #include "console/model/guard.h"
 #include "console/operation/step_move.h"
@@ -69,6 +70,14 @@ static bool step_move_save_begin(struct operation *operation, int node)
     return true;
 }
 
+static bool step_move_save_is_target(const struct plan *plan, int node)
+{
+    for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count; step++)
+        if (step->kind == PLAN_MOVE && step->node == node)
+            return true;
+    return false;
+}
+
 /* A node that has failed over since its save is asked again, which stops the move. */
 static bool step_move_save_is_due(const struct operation *operation, int node)
 {
@@ -76,9 +85,11 @@ static bool step_move_save_is_due(const struct operation *operation, int node)
     const struct model_node *known = step_node_in_model(operation, node);
     if (planned->slots_after == 0 || !step_move_save_applies(operation, node))
         return false;
-    return plan_moves_keys_of(&operation->plan, node)
-               ? !planned->has_saved || known->replica
-               : !planned->has_saved && !model_node_is_lost(known);
+    if (step_move_save_is_target(&operation->plan, node))
+        return !planned->has_saved || known->replica;
+    struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
+    return !planned->has_saved && !model_node_is_lost(known) &&
+           slot_set_is_subset(&leaving, &operation->move->save.moved);
 }
 
 bool step_move_save_before_last(struct operation *operation)
@@ -87,9 +98,14 @@ bool step_move_save_before_last(struct operation *operation)
     if (move->busy > 0 || slot_set_count(&move->left) != 1 ||
         step_current(operation)->left_behind || !step_move_empties_source(operation))
         return false;
-    while (!move->failing && move->save.next < (int)operation->plan.node_count) {
-        int node = move->save.next++;
-        if (step_move_save_is_due(operation, node) && step_move_save_begin(operation, node))
+    int count = (int)operation->plan.node_count;
+    if (move->save.next == 0)
+        move->save.moved = operation->whole->moved;
+    while (!move->failing && move->save.next < 2 * count) {
+        bool is_first_pass = move->save.next < count;
+        int node = move->save.next++ % count;
+        if (step_move_save_is_target(&operation->plan, node) == is_first_pass &&
+            step_move_save_is_due(operation, node) && step_move_save_begin(operation, node))
             return true;
     }
     return false;

@@ -92,10 +92,12 @@ static void step_save_on_info(
     } else if (save->has_begun) {
         step_save_check(operation, info);
     } else {
-        reply_field(info, "run_id", &id);
-        snprintf(save->run_id, sizeof save->run_id, "%.*s", BYTES_SHOWN(id, NODE_ID_LEN));
-        save->saved_at = reply_field_number(info, "rdb_last_save_time", -1);
-        save->changes = reply_field_number(info, "rdb_changes_since_last_save", 0);
+        if (!save->is_repeated) { /* any save since the first attempt counts */
+            reply_field(info, "run_id", &id);
+            snprintf(save->run_id, sizeof save->run_id, "%.*s", BYTES_SHOWN(id, NODE_ID_LEN));
+            save->saved_at = reply_field_number(info, "rdb_last_save_time", -1);
+            save->changes = reply_field_number(info, "rdb_changes_since_last_save", 0);
+        }
         save->ordered_at = client_now();
         step_ask_words(operation, node, step_save_on_ordered, NULL, "BGSAVE", NULL);
     }

@@ -149,3 +149,23 @@ Test(console_snapshots, an_old_snapshot_of_the_source_opens_no_slot_on_its_succe
     wait_until(30000, node_has_role(replica, "master"));
     cr_expect_null(strstr(node_text(replica, "CLUSTER NODES"), "-<-"));
 }
+
+Test(console_snapshots, several_primaries_can_be_emptied_at_once, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(8, 0, SNAPSHOTS);
+    struct node **nodes = cluster->nodes;
+    cluster_fill(cluster, "k", 3000);
+    cr_expect_eq(
+        slotctl("-p %d --yes rebalance --weight %d=0,%d=0,%d=0,%d=0", node_port(nodes[0]),
+            node_port(nodes[1]), node_port(nodes[2]), node_port(nodes[3]), node_port(nodes[4])),
+        0, "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_source_keeps_its_snapshot_until_its_target_has_saved, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    cluster_fill(cluster, "k", 300);
+    block_saves(cluster->nodes[2]);
+    cr_expect_eq(reshard(cluster->nodes[2], "4000-16383"), 1, "%s", slotctl_output);
+    cr_expect_eq(node_info_number(cluster->nodes[0], "rdb_saves"), 0);
+}
