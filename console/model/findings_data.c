@@ -71,7 +71,9 @@ static void findings_find_lost_keys(
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             findings_name_last_copy(model, loss).text, count > 0 ? "first " : "", first.text,
             count > 0 ? ". Then " : "",
-            loss->is_of_move ? "nodes of both shards" : "shard's current and former nodes");
+            loss->is_of_move
+                ? "nodes of both shards"
+                : "shard's current and former nodes, and on any that recently gave it slots");
     }
     if (model->log.loss_count < MODEL_LOSSES_MAX)
         return;

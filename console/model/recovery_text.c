@@ -324,6 +324,14 @@ static bool recovery_must_not_kill(
            recovery_may_be_running(primary);
 }
 
+/* Whether the replica's data is only as new as the RDB file that it has started from. */
+static bool recovery_has_only_snapshot(const struct model_node *replica)
+{
+    const struct model_figures *own = &replica->figures;
+    return own->aof == MODEL_AOF_OFF && own->link_down_for < 0 && own->loaded_keys > 0 &&
+           own->keys == own->loaded_keys && own->unsaved_changes == 0;
+}
+
 struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery)
 {
@@ -350,6 +358,11 @@ struct finding_text recovery_describe_alternative(
                recovery->copy == RECOVERY_FULL_COPY) {
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
+    } else if (recovery->file_may_be_newer &&
+               recovery_has_only_snapshot(model->nodes[recovery->replica])) {
+        format =
+            "don't start %s before the takeover, unless its files are newer than the RDB file that "
+            "the replica has loaded; slotctl check shows how to tell, and what to do then";
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
@@ -580,9 +593,12 @@ static struct finding_text recovery_describe_newer_file(
                 &time, model->merged_wall - own->link_down_for * 1000, model->merged_wall));
     else
         text_print(text.text, sizeof text.text,
-            "began its last successful save after %s had stopped or lost its connection, and "
+            "began its last successful save after %s had %s, and "
             "wasn't restarted in between (see their logs)",
-            finding_node_name(model, recovery->replica).text);
+            finding_node_name(model, recovery->replica).text,
+            recovery_has_only_snapshot(model->nodes[recovery->replica])
+                ? "last saved or received an RDB file before its own crash or shutdown"
+                : "stopped or lost its connection");
     return text;
 }
 

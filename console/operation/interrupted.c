@@ -123,8 +123,8 @@ bool interrupted_may_have_lost_keys(
     if (arrival == ARRIVAL_LOST)
         error_set(warning,
             "warning: %s lacks the last writes that its shard received during operation %u (see "
-            "slotctl resume), so moved keys may be lost. Back up the former primary's files before "
-            "you restart it",
+            "slotctl resume), so moved keys may be lost. Copy the files of both shards before you "
+            "restart any node",
             finding_node_name(model, node).text, entry->number);
     else if (arrival == ARRIVAL_UNKNOWN)
         error_set(warning,

@@ -166,6 +166,26 @@ Test(console_snapshots, a_source_keeps_its_snapshot_until_its_target_has_saved, 
     struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
     cluster_fill(cluster, "k", 300);
     block_saves(cluster->nodes[2]);
-    cr_expect_eq(reshard(cluster->nodes[2], "4000-16383"), 1, "%s", slotctl_output);
+    int port = cluster_first_port(cluster);
+    cr_expect_eq(slotctl("-p %d --yes rebalance --weight %d=0.2,%d=0", port, port,
+                     node_port(cluster->nodes[1])),
+        1, "%s", slotctl_output);
     cr_expect_eq(node_info_number(cluster->nodes[0], "rdb_saves"), 0);
+}
+
+Test(console_snapshots, after_a_power_failure_the_advice_compares_the_snapshots, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, SNAPSHOTS);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    cluster_fill(cluster, "later", 100);
+    node_expect(primary, "OK", "SAVE");
+    node_kill(replica);
+    node_kill(primary);
+    node_restart(replica);
+    cr_expect(wait_for(30000, (slotctl("-p %d --json check", node_port(replica)),
+                                  slotctl_printed("last saved or received an RDB file"))),
+        "%s", slotctl_output);
 }
