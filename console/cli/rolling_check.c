@@ -122,7 +122,7 @@ static bool rolling_leaves_one_copy(const struct model *model, int replica, int 
                model_node_saving_at_restart(model->nodes[replica]) == MODEL_SAVES_NOTHING);
 }
 
-/* A BGSAVE would leave a file that the node's next program may be unable to load. */
+/* This only warns: after a BGSAVE, a different server version might fail to load the RDB file. */
 static void rolling_warn_of_only_copy(struct cli *cli, const struct cli_nodes *nodes)
 {
     const struct model *model = cli->model;
@@ -133,7 +133,7 @@ static void rolling_warn_of_only_copy(struct cli *cli, const struct cli_nodes *n
             (cli_nodes_include(nodes, &node->id) || cli_nodes_include(nodes, &node->primary)))
             cli_announce(cli,
                 "warning: %s or its only replica saves nothing to disk. If one of them crashes "
-                "while the other is restarted, the shard can lose all its keys, so run slotctl "
+                "while the other is restarting, the shard can lose all its keys, so run slotctl "
                 "backup first",
                 finding_node_name(model, primary).text);
     }

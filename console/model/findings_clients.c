@@ -27,8 +27,8 @@ static void findings_add_full(
     struct finding *finding = finding_add(findings, row, model, node, "%s rejects clients: %s",
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
     finding_advise(
-        finding, "close some client connections: maxclients can't be raised over a new one. If a "
-                 "dashboard is still connected, select this problem there to repair it");
+        finding, "close some client connections: slotctl can't connect to raise maxclients. If a "
+                 "dashboard is still connected, you can repair this problem there");
     recovery_backup_advise_first(finding, model, node);
     findings_mark_rejecting(finding);
 }

@@ -73,7 +73,7 @@ static void findings_find_lost_keys(
             count > 0 ? ". Then " : "",
             loss->is_of_move
                 ? "nodes of both shards"
-                : "shard's current and former nodes, and on any that recently gave it slots");
+                : "shard's current and former nodes, and on the sources of recent slot moves");
     }
     if (model->log.loss_count < MODEL_LOSSES_MAX)
         return;

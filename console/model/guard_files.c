@@ -53,7 +53,7 @@ bool guard_relies_on_snapshots(const struct model *model, int index)
     return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
 }
 
-/* A slot move that was cancelled, or made by another tool, leaves no record. */
+/* Any node's RDB file may have the lost keys, because slotctl doesn't know all past slot moves. */
 bool guard_check_extra_save(const struct model *model, int index, struct error *error)
 {
     for (size_t i = 0; i < model->node_count; i++)

@@ -314,7 +314,8 @@ static void config_change_on_persistence(void *context, struct client_answer *an
     } else {
         text_print(change->error, sizeof change->error,
             "the value is set, but was not written to the configuration file of %s: its AOF "
-            "rewrite %s, so it could then restart empty. Repeat the command when all nodes have "
+            "rewrite %s, so the node could restart empty with that configuration. Repeat the "
+            "command when all nodes have "
             "finished that rewrite (see INFO persistence)",
             change->nodes[change->next++].name, has_failed ? "has failed" : "is still running");
         config_change_go_on(change);
@@ -518,8 +519,8 @@ const char *config_change_note(const char *directive)
 {
     return strcmp(directive, "appendonly") == 0
                ? "when this is turned on, Redis and Valkey delete an older append-only file. "
-                 "Unless the configuration file is changed, too, a restart loads the wrong file, "
-                 "and can lose all keys"
+                 "Change the configuration file as well, or a node may restart with outdated data "
+                 "or none at all"
                : NULL;
 }
 

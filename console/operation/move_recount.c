@@ -610,7 +610,7 @@ struct move_recount *move_recount_start_source(
     return recount;
 }
 
-void move_recount_hurry(struct move_recount *recount)
+void move_recount_run_soon(struct move_recount *recount)
 {
     if (recount->is_done)
         move_recount_later(recount, 0, move_recount_begin_pass);

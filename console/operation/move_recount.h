@@ -16,7 +16,7 @@ void move_recount_run(struct model *model);
 /* Does it in the background, every few seconds, until it is stopped. */
 struct move_recount *move_recount_start(struct model *model);
 /* Begins its next pass now, unless one is running. */
-void move_recount_hurry(struct move_recount *recount);
+void move_recount_run_soon(struct move_recount *recount);
 
 /* A primary that may be about to give up its last slot. */
 struct move_recount_source {

@@ -158,7 +158,7 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
 }
 
 /* The node may have the only files of its shard. */
-static void plan_remove_replace_files(struct plan *plan, const struct model *model, int index)
+static void plan_remove_keep_disk_copy(struct plan *plan, const struct model *model, int index)
 {
     int primary = plan_primary_of(model, index);
     if (guard_find_files(model, index).state != GUARD_FILES_NONE)
@@ -189,7 +189,7 @@ bool plan_remove(
     if (risks_files && !accepts_loss)
         return error_set(error, "%s, or add --accept-loss", risk.text);
     int removed = plan_add_node(plan, model, node);
-    plan_remove_replace_files(plan, model, node);
+    plan_remove_keep_disk_copy(plan, model, node);
     if (unsaved != MODEL_NOBODY)
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))

@@ -33,7 +33,7 @@ struct step_sample {
 
 enum step_save_result {
     STEP_SAVE_DONE,
-    STEP_SAVE_UNFINISHED, /* a time limit, a cancellation or a failover has ended the wait */
+    STEP_SAVE_UNFINISHED, /* slotctl has skipped the save, or has stopped waiting for it */
     STEP_SAVE_DENIED,     /* BGSAVE has been renamed, or the user may not run it */
     STEP_SAVE_FAILED,     /* the node couldn't write the file */
     STEP_SAVE_ABORTED,    /* the node has stopped the save, has restarted or doesn't answer */

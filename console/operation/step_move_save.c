@@ -8,7 +8,7 @@
 #include "console/model/guard.h"
 #include "console/operation/step_move.h"
 
-static bool step_move_save_has_all(const struct operation *operation, int node)
+static bool step_move_save_has_received_all(const struct operation *operation, int node)
 {
     const struct plan *plan = &operation->plan;
     for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count; step++)
@@ -29,7 +29,8 @@ static void step_move_save_end(
         step_save_warn(operation, node, why);
     } else if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
-            "copy the files of %s, because keys that have left it may not be on the disk of %s: %s",
+            "back up the data files of %s, because %s may not have saved the keys moved from "
+            "there: %s",
             step_node_name(operation, move->source), step_node_name(operation, node), why);
         move->failed_at = node;
         move->failing = true;
@@ -50,7 +51,8 @@ bool step_move_save_applies(const struct operation *operation, int node)
     return index != MODEL_NOBODY && guard_relies_on_snapshots(operation->options.model, index);
 }
 
-/* Returns whether the save has begun. A repair must not delay the next one for long. */
+/* Returns whether the save has begun. In fix, the final wait is limited, because other repairs may
+ * be urgent. */
 static bool step_move_save_begin(struct operation *operation, int node)
 {
     struct move_save *save = &operation->move->save;
@@ -61,7 +63,7 @@ static bool step_move_save_begin(struct operation *operation, int node)
         return false;
     }
     save->is_pending = true;
-    save->is_final = step_move_save_has_all(operation, node);
+    save->is_final = step_move_save_has_received_all(operation, node);
     if (node == operation->move->target)
         save->keys_done = operation->whole->keys_done;
     bool is_brief = save->has_ended && operation->plan.kind == PLAN_REPAIR;
@@ -120,7 +122,7 @@ bool step_move_save_after_last(struct operation *operation)
     bool has_new_keys = operation->whole->keys_done > move->save.keys_done ||
                         operation->whole->has_uncounted || step_current(operation)->resumed;
     return has_new_keys && step_move_save_applies(operation, move->target) &&
-           (step_move_save_has_all(operation, move->target) ||
+           (step_move_save_has_received_all(operation, move->target) ||
                step_move_empties_source(operation)) &&
            step_move_save_begin(operation, move->target);
 }

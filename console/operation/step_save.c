@@ -41,8 +41,7 @@ static void step_save_check(struct operation *operation, struct bytes info)
             "check the permissions of its directory. If it has save rules, it refuses writes until "
             "a save succeeds or stop-writes-on-bgsave-error is no");
     } else if (!reply_field(info, "run_id", &id) || !bytes_is(id, save->run_id)) {
-        save->done(
-            operation, STEP_SAVE_ABORTED, "it has restarted during BGSAVE; run slotctl check");
+        save->done(operation, STEP_SAVE_ABORTED, "it restarted during BGSAVE; run slotctl check");
     } else if (reply_field_number(info, "rdb_last_save_time", -1) != save->saved_at ||
                reply_field_number(info, "rdb_changes_since_last_save", 0) < save->changes) {
         save->done(operation, STEP_SAVE_DONE, NULL);

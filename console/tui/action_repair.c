@@ -261,7 +261,7 @@ static void action_update_problem(
         choice_dialog_clear_text(dialog);
         if (action_describe_problem(dialog, tui->model, finding) && !request->offers_repair)
             choice_dialog_set_warning(
-                dialog, "There is a safe repair now. Open this dialog again to choose it.");
+                dialog, "A safe repair is now available. Reopen this dialog to select it.");
     }
 }
 

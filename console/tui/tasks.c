@@ -117,7 +117,7 @@ static void tasks_take_event(void *context, const struct operation_event *event)
         tasks_add_line(task, event->at_ms, event->text);
     tasks_update_model(tasks);
     if (event->kind == OPERATION_DONE) {
-        move_recount_hurry(tasks->tui->recount);
+        move_recount_run_soon(tasks->tui->recount);
         tasks_finished(tasks, task);
     }
     tui_redraw(tasks->tui);
