@@ -768,8 +768,9 @@ Test(console_membership, a_shard_that_two_reshards_empty_cannot_replace_a_failed
 Test(console_membership, the_file_of_an_emptied_source_is_named_if_the_target_fails, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start_nodes(
-        2, 0, "save 3600 1\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 1000\n");
+    struct cluster *cluster = cluster_start_nodes(2, 0,
+        "save 3600 1\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 1000\n"
+        "rename-command BGSAVE \"\"\n"); /* otherwise the target saves the keys */
     cluster_form_unevenly(cluster, 1);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     const char *options = scratch_printf("-p %d", node_port(source));
