@@ -46,7 +46,8 @@ struct step_followers {
     int64_t moved_at; /* client_now() after the last move */
     uint64_t rounds;  /* of the model, when all nodes have been polled since */
     size_t count;
-    struct follower nodes[];
+    struct follower **nodes; /* owned */
+    int64_t merged_at;       /* of the model, when it was last searched for new replicas */
 };
 
 static const struct model_node *step_followers_find(
@@ -65,20 +66,25 @@ static const struct model_node *step_followers_primary_of(
     return node;
 }
 
+static const struct follower *step_followers_get(
+    const struct step_followers *followers, const struct node_id *id)
+{
+    for (size_t i = 0; i < followers->count; i++)
+        if (node_id_equal(&followers->nodes[i]->id, id))
+            return followers->nodes[i];
+    return NULL;
+}
+
 /* The target of a move whose data the node has, or NULL. */
 static const struct node_id *step_followers_target_of(
     const struct operation *operation, const struct model_node *node)
 {
     const struct plan *plan = &operation->plan;
-    for (size_t i = 0; i < operation->followers->count; i++) {
-        const struct follower *known = &operation->followers->nodes[i];
-        if (!node_id_equal(&known->id, &node->id))
-            continue;
-        for (size_t s = 0; s < plan->step_count; s++)
-            if (plan->steps[s].kind == PLAN_MOVE &&
-                node_id_equal(&plan->nodes[plan->steps[s].node].id, &known->origin))
-                return &known->origin;
-    }
+    const struct follower *known = step_followers_get(operation->followers, &node->id);
+    for (size_t s = 0; known != NULL && s < plan->step_count; s++)
+        if (plan->steps[s].kind == PLAN_MOVE &&
+            node_id_equal(&plan->nodes[plan->steps[s].node].id, &known->origin))
+            return &known->origin;
     return NULL;
 }
 
@@ -156,12 +162,36 @@ static void step_followers_update(struct follower *follower)
     }
 }
 
+static void step_followers_add(struct operation *operation, int index, const struct node_id *origin)
+{
+    const struct model *model = operation->options.model;
+    struct step_followers *followers = operation->followers;
+    struct follower *follower = memory_alloc(sizeof *follower);
+    *follower = (struct follower){ operation, model->nodes[index]->id, *origin };
+    model_node_name(model, index, follower->name, sizeof follower->name);
+    followers->nodes =
+        memory_resize(followers->nodes, (followers->count + 1) * sizeof(struct follower *));
+    followers->nodes[followers->count++] = follower;
+}
+
+/* A replica that has joined the cluster during the moves starts with the data of no shard. */
+static void step_followers_update_all(struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    struct step_followers *followers = operation->followers;
+    for (int i = 0; followers->merged_at != model->merged_at && i < (int)model->node_count; i++)
+        if (model->nodes[i]->replica && step_followers_get(followers, &model->nodes[i]->id) == NULL)
+            step_followers_add(operation, i, &model->nodes[i]->id);
+    followers->merged_at = model->merged_at;
+    for (size_t i = 0; i < followers->count; i++)
+        step_followers_update(followers->nodes[i]);
+}
+
 static void step_followers_look(evutil_socket_t fd, short what, void *context)
 {
     struct operation *operation = context;
-    for (size_t i = 0;
-         i < operation->followers->count && operation->report.outcome == OPERATION_RUNNING; i++)
-        step_followers_update(&operation->followers->nodes[i]);
+    if (operation->report.outcome == OPERATION_RUNNING)
+        step_followers_update_all(operation);
 }
 
 void step_followers_watch(struct operation *operation)
@@ -173,13 +203,10 @@ void step_followers_watch(struct operation *operation)
     if (operation->followers != NULL || is_all_slotd)
         return;
     struct step_followers *followers = operation->followers =
-        memory_alloc_zeroed(1, sizeof *followers + model->node_count * sizeof *followers->nodes);
+        memory_alloc_zeroed(1, sizeof *followers);
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        struct follower *follower = &followers->nodes[followers->count++];
-        *follower =
-            (struct follower){ operation, node->id, node->replica ? node->primary : node->id };
-        model_node_name(model, i, follower->name, sizeof follower->name);
+        step_followers_add(operation, i, node->replica ? &node->primary : &node->id);
     }
     followers->timer =
         event_new(client_base(operation->client), -1, EV_PERSIST, step_followers_look, operation);
@@ -222,10 +249,9 @@ bool step_followers_wait(
         followers->rounds = model_poll_request_round(operation->options.model);
     }
     bool waits = !step_has_polled(operation, followers->moved_at, followers->rounds, MODEL_NOBODY);
-    for (size_t i = 0; i < followers->count; i++) {
-        step_followers_update(&followers->nodes[i]);
-        waits |= step_followers_is_awaited(&followers->nodes[i], is_ending);
-    }
+    step_followers_update_all(operation);
+    for (size_t i = 0; i < followers->count; i++)
+        waits |= step_followers_is_awaited(followers->nodes[i], is_ending);
     if (waits)
         step_later(operation, LOOK_MS, next);
     return waits;
@@ -235,7 +261,7 @@ bool step_followers_check(const struct operation *operation, struct error *error
 {
     const struct model *model = operation->options.model;
     for (size_t i = 0; operation->followers != NULL && i < operation->followers->count; i++) {
-        const struct follower *follower = &operation->followers->nodes[i];
+        const struct follower *follower = operation->followers->nodes[i];
         const struct model_node *failed = step_followers_find_failed(follower);
         if (follower->was_promoted)
             return error_set(error,
@@ -256,16 +282,19 @@ bool step_followers_check(const struct operation *operation, struct error *error
 void step_followers_report(struct operation *operation)
 {
     for (size_t i = 0; operation->followers != NULL && i < operation->followers->count; i++)
-        if (step_followers_may_be_barred(&operation->followers->nodes[i]))
-            step_election_warn_of_bar(operation, operation->followers->nodes[i].name);
+        if (step_followers_may_be_barred(operation->followers->nodes[i]))
+            step_election_warn_of_bar(operation, operation->followers->nodes[i]->name);
 }
 
 void step_followers_free(struct step_followers *followers)
 {
     if (followers == NULL)
         return;
-    for (size_t i = 0; i < followers->count; i++)
-        client_node_free(followers->nodes[i].connection);
+    for (size_t i = 0; i < followers->count; i++) {
+        client_node_free(followers->nodes[i]->connection);
+        free(followers->nodes[i]);
+    }
+    free(followers->nodes);
     event_free(followers->timer);
     free(followers);
 }

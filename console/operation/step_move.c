@@ -41,7 +41,7 @@ void step_move_free(struct step_move *move)
             client_node_free(move->members[i]);
         step_move_replicas_free(&move->replicas);
         step_crossing_free(&move->crossing);
-        move_recount_stop(move->last.recount);
+        move_recount_stop(move->recount);
         step_count_free(&move->count);
         free(move->silent);
     }
@@ -58,7 +58,7 @@ bool step_move_empties_source(const struct operation *operation)
     const struct step_move *move = operation->move;
     struct slot_set later = plan_leaving_slots(&operation->plan, move->source);
     slot_set_subtract(&later, &operation->whole->moved);
-    return operation->plan.nodes[move->source].slots_after == 0 &&
+    return (operation->plan.nodes[move->source].slots_after == 0 || move->is_joint_drain) &&
            slot_set_is_subset(&later, step_current(operation)->slots);
 }
 

@@ -160,22 +160,24 @@ struct move_roles {
 
 /* Whether the last slot of the step may leave, see step_move_last.c. */
 struct move_last {
-    bool is_pending;              /* the nodes are being asked; no slot is begun meanwhile */
-    struct moving_slot *slot;     /* that waits for the decision; NULL: none is open */
-    int64_t decided_at;           /* client_now(); 0: never */
-    bool empties;                 /* the source has no other slots, apart from open ones */
-    struct move_recount *recount; /* owned; NULL: none is running */
-    unsigned tries;               /* recounts that were incomplete */
+    bool is_pending;          /* the nodes are being asked; no slot is begun meanwhile */
+    struct moving_slot *slot; /* that waits for the decision; NULL: none is open */
+    int64_t decided_at;       /* client_now(); 0: never */
+    bool empties;             /* the source has no other slots, apart from open ones */
+    unsigned tries;           /* recounts that were incomplete */
 };
 
 /* See step_move_save.c. */
 struct move_save {
-    bool is_pending;       /* no slot is begun meanwhile */
-    bool is_final;         /* the node that is saving receives no more slots */
-    bool has_ended;        /* all slots have moved */
-    int next;              /* before the last slot: the position in two passes over the nodes */
-    struct slot_set moved; /* by the whole, when these passes began */
-    int64_t keys_done;     /* of the whole, when the target last began to save */
+    bool is_pending;         /* no slot is begun meanwhile */
+    bool is_final;           /* the node that is saving receives no more slots */
+    bool has_ended;          /* all slots have moved */
+    int next;                /* before the last slot: the position in two passes over the nodes */
+    struct slot_set moved;   /* by the whole, when these passes began */
+    int64_t keys_done;       /* of the whole, when the target last began to save */
+    int64_t asked_at;        /* client_now() of the poll before the last slot; 0: there was none */
+    uint64_t rounds;         /* of the model, when that poll is complete */
+    struct slot_set leaving; /* the slots that this step and other consoles take from the source */
 };
 
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */
@@ -244,6 +246,8 @@ struct move_atomic {
 struct step_move {
     int source, target;
     struct plan_method method;
+    struct move_recount *recount; /* owned; NULL: none is running */
+    bool is_joint_drain;          /* together with other programs, it empties the source */
     bool is_checked;              /* a batch has passed the checks of step_move_checks.c */
     struct slot_set with_streams; /* they were taken out of batches, and move last */
     bool selects;                 /* keys were in databases other than 0, so SELECT is sent */
@@ -291,7 +295,7 @@ struct step_move {
 
 /* True if no more slots are begun, because the operation was cancelled or a slot failed. */
 bool step_move_is_ending(const struct operation *operation);
-/* Whether the plan leaves the source without slots, and this is its last move from that source. */
+/* Whether the source is left without slots, and this is the plan's last move from that source. */
 bool step_move_empties_source(const struct operation *operation);
 /* Returns whether the operation is paused, by the user or by the rate limit. If so, `next` is
  * called when the pause ends. */
@@ -416,8 +420,9 @@ bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
 
 /* guard_relies_on_snapshots for a node of the plan. */
 bool step_move_save_applies(const struct operation *operation, int node);
-/* To be called before slots begin to move. Returns whether a save has begun; step_move_begin is
- * called when it has ended. */
+bool step_move_save_applies_to_any(const struct operation *operation);
+/* To be called before slots begin to move. Returns whether they have to wait for a save or a poll;
+ * step_move_begin is called when that has ended. */
 bool step_move_save_before_last(struct operation *operation);
 /* The same when all slots have moved, and their keys have been compared. */
 bool step_move_save_after_last(struct operation *operation);

@@ -570,9 +570,11 @@ void step_atomic_begin_batch(struct operation *operation)
         .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
         .begun_at = client_now() };
     int64_t keys = 0;
-    /* The last batch can't be compared before it empties the source, so it has only one slot. */
+    /* A batch that empties the source can't be compared or saved first, so it has one slot. */
     unsigned left = slot_set_count(&move->left);
-    unsigned most = left > 1 && step_move_empties_source(operation) ? left - 1 : left;
+    bool may_empty =
+        step_move_empties_source(operation) || step_move_save_applies_to_any(operation);
+    unsigned most = left > 1 && may_empty ? left - 1 : left;
     for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < MIN(atomic->size, most);
          slot++) {
         if (!slot_set_has(&move->left, slot) || slot_set_has(&move->with_streams, slot))

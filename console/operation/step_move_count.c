@@ -13,6 +13,7 @@
 #include "console/model/model.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/step_move.h"
 #include <stdint.h>
 #include <stdio.h>
@@ -336,6 +337,36 @@ static void step_count_on_keys(
     step_count_ask(operation);
 }
 
+static void step_count_on_recounted(void *context, const char *loss, bool is_complete)
+{
+    struct operation *operation = context;
+    struct step_move *move = operation->move;
+    move_recount_stop(move->recount);
+    move->recount = NULL;
+    if (operation->report.outcome != OPERATION_RUNNING)
+        return;
+    if (loss != NULL)
+        step_count_fail(move, loss);
+    else if (!is_complete)
+        step_count_fail(move,
+            "the keys can't be counted, because another program is moving the same slots. Run "
+            "slotctl check when it has finished");
+    step_count_ask_info(operation, true);
+}
+
+/* Counts the keys at their new owners, because another program has moved them from the target. */
+static void step_count_elsewhere(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    struct move_recount_source source = { .id = move->count.record.ids[MOVE_SOURCE],
+        .leaving = *step_current(operation)->slots,
+        .done = step_count_on_recounted,
+        .context = operation };
+    move->count.shortfall = (struct move_shortfall){ 0 };
+    move->count.is_given_up = true;
+    move->recount = move_recount_start_source(operation->options.model, &source);
+}
+
 /* Deletions by clients don't explain the missing keys of a slot that the target has lost. */
 static void step_count_on_view(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -344,6 +375,7 @@ static void step_count_on_view(
     struct model_view view;
     struct bytes text;
     struct error wrong;
+    bool has_moved_on = false;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         struct slot_set owned = model_view_slots(&view, &operation->plan.nodes[node].id);
         bool has_failed_over = (model_view_own(&view)->flags & NODE_REPLICA) != 0;
@@ -363,9 +395,15 @@ static void step_count_on_view(
         /* An emptied source is listed with the epoch of its new primary. */
         count->shortfall.has_new_epoch = source != NULL && !(source->node->flags & NODE_REPLICA) &&
                                          source->node->config_epoch > count->record.source_epoch;
+        has_moved_on = count->shortfall.is_disowned;
+        for (size_t i = 0; !has_failed_over && i < view.move_count; i++)
+            has_moved_on |= slot_set_has(&count->shortfall.slots, view.moves[i].slot);
         model_view_free(&view);
     }
-    step_count_ask_info(operation, true);
+    if (has_moved_on && !count->record.is_disowned && count->file != NULL)
+        step_count_elsewhere(operation);
+    else
+        step_count_ask_info(operation, true);
 }
 
 /* Asks for the next slots. */

@@ -77,8 +77,8 @@ static void step_last_on_compared(void *context, const char *loss, bool is_compl
     struct step_move *move = operation->move;
     const char *source = step_node_name(operation, move->source);
     struct error error;
-    move_recount_stop(move->last.recount);
-    move->last.recount = NULL;
+    move_recount_stop(move->recount);
+    move->recount = NULL;
     if (operation->report.outcome != OPERATION_RUNNING)
         return;
     if (loss != NULL) {
@@ -111,7 +111,7 @@ static void step_last_compare(struct operation *operation)
         slot_set_add(&source.leaving, move->last.slot->number);
     /* Another slotctl may have found or dismissed a loss. */
     last_seen_update(operation->options.model, false);
-    move->last.recount = move_recount_start_source(operation->options.model, &source);
+    move->recount = move_recount_start_source(operation->options.model, &source);
 }
 
 /* guard_may_empty for the source's own view, which is newer than the model. */

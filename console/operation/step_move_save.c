@@ -5,8 +5,13 @@
  * its keys anywhere, so all remaining primaries save before its last slot leaves, one at a time.
  * Targets go first: until they have saved, the old snapshot of another source has their keys. */
 #include "common/text.h"
+#include "console/client/reply.h"
 #include "console/model/guard.h"
+#include "console/model/poll.h"
 #include "console/operation/step_move.h"
+#include "console/operation/step_move_others.h"
+
+enum { LOOK_MS = 5 };
 
 static bool step_move_save_has_received_all(const struct operation *operation, int node)
 {
@@ -80,25 +85,78 @@ static bool step_move_save_is_target(const struct plan *plan, int node)
     return false;
 }
 
-/* A node that has failed over since its save is asked again, which stops the move. */
+/* A target that has failed over since its save is asked again, which stops the move. */
 static bool step_move_save_is_due(const struct operation *operation, int node)
 {
     const struct plan_node *planned = &operation->plan.nodes[node];
     const struct model_node *known = step_node_in_model(operation, node);
-    if (planned->slots_after == 0 || !step_move_save_applies(operation, node))
+    struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
+    bool is_emptied = node == operation->move->source ||
+                      (planned->slots_after == 0 && !slot_set_is_empty(&leaving));
+    if (is_emptied || !step_move_save_applies(operation, node))
         return false;
     if (step_move_save_is_target(&operation->plan, node))
         return !planned->has_saved || known->replica;
-    struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
-    return !planned->has_saved && !model_node_is_lost(known) &&
+    return !planned->has_saved && known->slot_count > 0 && !model_node_is_lost(known) &&
            slot_set_is_subset(&leaving, &operation->move->save.moved);
+}
+
+static void step_move_save_await_poll(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    if (!step_has_polled(operation, move->save.asked_at, move->save.rounds, MODEL_NOBODY)) {
+        step_later(operation, LOOK_MS, step_move_save_await_poll);
+        return;
+    }
+    const struct model_node *source = step_node_in_model(operation, move->source);
+    if (source != NULL && !source->replica) {
+        struct slot_set owned = model_view_slots(&source->view, &source->id);
+        move->is_joint_drain =
+            !slot_set_is_empty(&owned) && slot_set_is_subset(&owned, &move->save.leaving);
+    }
+    move->save.is_pending = false;
+    step_move_begin(operation);
+}
+
+/* The list is read before the poll, so that a move which ends in between shows in one of them. */
+static void step_move_save_on_clients(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_save *save = &operation->move->save;
+    struct bytes list;
+    struct other other;
+    struct slot_set slots;
+    save->leaving = *step_current(operation)->slots;
+    if (error == NULL && reply_text(reply, &list))
+        while (step_others_next(&list, &other))
+            if (step_others_is_foreign_move(&other) && step_others_gives(&other, &slots))
+                slot_set_add_all(&save->leaving, &slots);
+    save->asked_at = client_now();
+    save->rounds = model_poll_request_round(operation->options.model);
+    step_move_save_await_poll(operation);
+}
+
+bool step_move_save_applies_to_any(const struct operation *operation)
+{
+    for (int node = 0; node < (int)operation->plan.node_count; node++)
+        if (step_move_save_applies(operation, node))
+            return true;
+    return false;
 }
 
 bool step_move_save_before_last(struct operation *operation)
 {
     struct step_move *move = operation->move;
     if (move->busy > 0 || slot_set_count(&move->left) != 1 ||
-        step_current(operation)->left_behind || !step_move_empties_source(operation))
+        step_current(operation)->left_behind || !step_move_save_applies_to_any(operation))
+        return false;
+    if (move->save.asked_at == 0) { /* other programs may be taking the source's other slots */
+        move->save.is_pending = true;
+        step_ask_words(
+            operation, move->source, step_move_save_on_clients, NULL, "CLIENT", "LIST", NULL);
+        return true;
+    }
+    if (!step_move_empties_source(operation))
         return false;
     int count = (int)operation->plan.node_count;
     if (move->save.next == 0)

@@ -3,7 +3,7 @@
  * disk afterwards, too. */
 #include "console/client/reply.h"
 #include "console/model/guard.h"
-#include "console/operation/step.h"
+#include "console/operation/step_move.h"
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -81,7 +81,7 @@ static void step_save_on_info(
     struct bytes info, role, id = { "", 0 };
     if (error != NULL || !reply_text(reply, &info)) {
         save->done(operation, STEP_SAVE_ABORTED, error != NULL ? error : "unexpected reply");
-    } else if (step_current(operation)->kind == PLAN_MOVE && reply_field(info, "role", &role) &&
+    } else if (operation->move != NULL && reply_field(info, "role", &role) &&
                bytes_is(role, "slave")) {
         save->done(operation, STEP_SAVE_UNFINISHED,
             "it has failed over, so run BGSAVE on the new primary");
@@ -104,6 +104,8 @@ static void step_save_on_info(
 
 static void step_save_poll(struct operation *operation)
 {
+    if (operation->move != NULL)
+        step_move_repeat_name(operation);
     step_ask_words(operation, operation->save.node, step_save_on_info, NULL, "INFO", NULL);
 }
 

@@ -1,8 +1,10 @@
 /* Keys that were on disk before an operation survive a crash after it. */
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
+#include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -188,4 +190,78 @@ Test(console_snapshots, after_a_power_failure_the_advice_compares_the_snapshots,
     cr_expect(wait_for(30000, (slotctl("-p %d --json check", node_port(replica)),
                                   slotctl_printed("last saved or received an RDB file"))),
         "%s", slotctl_output);
+}
+
+Test(console_snapshots, two_moves_do_not_empty_a_primary_until_their_targets_have_saved, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    int port = node_port(cluster->nodes[2]);
+    cluster_fill(cluster, "{06S}", 10);
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 1-5460", port, port));
+    block_saves(cluster->nodes[1]);
+    setenv("XDG_STATE_HOME", node_path(cluster->nodes[1], "state"), 1); /* another host */
+    cr_assert_eq(reshard(cluster->nodes[1], "0"), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("5459 of 5460 slots were moved"), "%s", slotctl_output);
+}
+
+/* Starts to empty the first Redis primary into the second, and returns when the last slot is
+ * waiting for a snapshot that lasts until finish_drain. */
+static struct cluster *start_drain(void)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start_nodes(3, 0, SNAPSHOTS);
+    cluster_form_unevenly(cluster, 2);
+    struct node *target = cluster->nodes[1], *saver = cluster->nodes[2];
+    int port = node_port(target);
+    cluster_fill(cluster, "{06S}", 10);
+    node_expect(saver, "OK", "SET foo bar");
+    node_expect(saver, "OK", "CONFIG SET rdb-key-save-delay 170000000");
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 0-19", port, port));
+    slotctl_unblock();
+    wait_until(60000, node_info_number(saver, "rdb_bgsave_in_progress") == 1);
+    node_expect(saver, "OK", "CONFIG SET rdb-key-save-delay 0");
+    return cluster;
+}
+
+static void finish_drain(struct cluster *cluster)
+{
+    const char *line = strstr(node_log(cluster->nodes[2]), "started by pid");
+    int child;
+    cr_assert(line != NULL && sscanf(line, "started by pid %d", &child) == 1);
+    kill(child, SIGUSR1); /* aborts the save, which slotctl repeats */
+    cr_expect_eq(slotctl_release(), 0, "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_move_keeps_its_lock_during_a_snapshot, CASE_TEST)
+{
+    struct cluster *cluster = start_drain();
+    node_integer(cluster->nodes[0], "CLIENT KILL TYPE normal");
+    cr_expect(wait_for(20000, strstr(node_text(cluster->nodes[0], "CLIENT LIST"), ":0-19 ")));
+    finish_drain(cluster);
+}
+
+Test(console_snapshots, keys_that_another_tool_has_moved_from_the_target_are_not_lost, CASE_TEST)
+{
+    struct cluster *cluster = start_drain();
+    struct node *from = cluster->nodes[1], *to = cluster->nodes[2];
+    wait_until(30000, shell_run(20000, NULL,
+                          "redis-cli --cluster reshard 127.0.0.1:%d --cluster-from %s "
+                          "--cluster-to %s --cluster-slots 1 --cluster-yes",
+                          node_port(from), node_id(from), node_id(to)) == 0);
+    cr_assert_eq(node_integer(to, "DBSIZE"), 11);
+    finish_drain(cluster);
+}
+
+Test(console_snapshots, a_replica_added_during_a_drain_is_not_elected_without_data, CASE_TEST)
+{
+    struct cluster *cluster = start_drain();
+    int source = cluster_first_port(cluster), late = node_port(cluster_add_node(cluster, NULL));
+    setenv("XDG_STATE_HOME", node_path(cluster->nodes[1], "state"), 1); /* another host */
+    cr_assert_eq(slotctl("-p %d --yes add 127.0.0.1:%d --to %d", source, late, source), 0, "%s",
+        slotctl_output);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 5");
+    finish_drain(cluster);
+    cr_expect(
+        slotctl_printed(scratch_printf("%d has joined another shard", late)), "%s", slotctl_output);
 }
