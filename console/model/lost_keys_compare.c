@@ -415,6 +415,20 @@ static int64_t lost_keys_count_missed(
                : seen->offset - shared;
 }
 
+/* Whether a former replica has restarted from an RDB file that lacked many of the keys, and shows
+ * no history since. After a promotion, Redis and Valkey drop the file's replication ID as soon as
+ * a replica connects. */
+static bool lost_keys_has_only_snapshot(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    int64_t unseen = lost_keys_age(model, seen) - own->uptime * 1000;
+    return unseen > -1000 /* the uptime is in seconds */ && own->second_offset <= 0 &&
+           own->aof == MODEL_AOF_OFF && own->loaded_keys > 0 &&
+           !lost_keys_is_same_process(seen, node) && !lost_keys_was_flushed(model) &&
+           lost_keys_are_many(seen, recovery_count_unexpired(seen, unseen) - own->loaded_keys);
+}
+
 /* Whether a successor lacks more than a few keys, and had missed enough of its predecessor's writes
  * to explain that, or was seen without them. */
 static bool lost_keys_was_behind(
@@ -424,6 +438,7 @@ static bool lost_keys_was_behind(
         lost_keys_count_missing(seen, node, node->figures.keys, lost_keys_age(model, seen));
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
+               lost_keys_has_only_snapshot(model, seen, node) ||
                (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }

@@ -401,6 +401,23 @@ static bool recovery_supersedes(const struct model *model, int primary, int a, i
                (strcmp(first->replid, second->replid2) == 0 && recovery_may_be_pings(own)));
 }
 
+/* Whether the node's data is from the history before the last one that the primary was seen with. */
+static bool recovery_predates(const struct model_node *primary, const struct model_node *node)
+{
+    struct model_last_seen known = recovery_last_known(primary);
+    return known.replid2[0] != '\0' &&
+           strcmp(known.replid2, recovery_history_of(&node->figures)) == 0;
+}
+
+/* recovery_continues for nodes that have restarted: an RDB file has no second replication ID. */
+static bool recovery_is_later(
+    const struct model_node *primary, const struct model_node *a, const struct model_node *b)
+{
+    return recovery_has_followed(primary, a) && recovery_predates(primary, b) &&
+           a->figures.offset > b->figures.offset && !b->last_seen.is_split &&
+           b->figures.link_down_for < 0;
+}
+
 bool recovery_has_more(const struct model *model, int primary, int a, int b)
 {
     const struct model_node *first = model->nodes[a], *second = model->nodes[b];
@@ -422,6 +439,9 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
         return first->figures.offset > second->figures.offset;
     if (recovery_continues(first, second) || recovery_continues(second, first))
         return recovery_continues(first, second);
+    if (recovery_is_later(model->nodes[primary], first, second) ||
+        recovery_is_later(model->nodes[primary], second, first))
+        return first->figures.offset > second->figures.offset;
     return first->figures.keys > second->figures.keys;
 }
 
@@ -583,6 +603,7 @@ static bool recovery_may_have_newer_file(const struct recovery *recovery,
     struct model_last_seen known = recovery_last_known(primary);
     bool shares_history = own->second_offset > 0 && (strcmp(own->replid2, known.replid) == 0 ||
                                                         strcmp(own->replid2, known.replid2) == 0);
+    shares_history |= recovery_predates(primary, replica) && !replica->last_seen.is_split;
     return (recovery->is_disconnected_early || has_restarted) &&
            (known.replid[0] == '\0' || recovery_has_followed(primary, replica) ||
                (has_restarted &&

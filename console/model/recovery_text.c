@@ -593,12 +593,12 @@ static struct finding_text recovery_describe_newer_file(
                 &time, model->merged_wall - own->link_down_for * 1000, model->merged_wall));
     else
         text_print(text.text, sizeof text.text,
-            "began its last successful save after %s had %s, and "
-            "wasn't restarted in between (see their logs)",
+            "began its last successful save after %s had %s (see their logs)",
             finding_node_name(model, recovery->replica).text,
             recovery_has_only_snapshot(model->nodes[recovery->replica])
-                ? "last saved or received an RDB file before its own crash or shutdown"
-                : "stopped or lost its connection");
+                ? "last saved or received an RDB file before its own crash or shutdown, and "
+                  "hasn't been started since they were last in sync"
+                : "stopped or lost its connection, and wasn't restarted in between");
     return text;
 }
 

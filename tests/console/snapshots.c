@@ -265,3 +265,54 @@ Test(console_snapshots, a_replica_added_during_a_drain_is_not_elected_without_da
     cr_expect(
         slotctl_printed(scratch_printf("%d has joined another shard", late)), "%s", slotctl_output);
 }
+
+/* Kills a shard that slotctl has just seen, and restarts its replicas. */
+static void cut_power(struct node *primary, struct node *first, struct node *second)
+{
+    slotctl("-p %d check", node_port(primary));
+    node_kill(first);
+    node_kill(second);
+    node_kill(primary);
+    node_restart(first);
+    node_restart(second);
+}
+
+static void save_in_sync(struct node *replica, struct node *primary)
+{
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+}
+
+Test(console_snapshots, a_takeover_from_an_old_snapshot_is_reported, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 2, SNAPSHOTS);
+    struct node **nodes = cluster->nodes;
+    cluster_fill(cluster, "k", 2000);
+    save_in_sync(nodes[1], nodes[0]);
+    cluster_fill(cluster, "later", 1000);
+    cut_power(nodes[0], nodes[1], nodes[2]);
+    wait_until(20000, node_info_number(nodes[1], "loading") == 0);
+    node_expect(nodes[1], "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_in_sync(nodes[2], nodes[1]));
+    slotctl("-p %d --json check", node_port(nodes[1]));
+    cr_expect(slotctl_printed("has lost 1,000 of 3,000 keys"), "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_snapshot_from_after_a_failover_wins_over_a_larger_one, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, SNAPSHOTS);
+    struct node **nodes = cluster->nodes;
+    int port = node_port(nodes[1]);
+    cluster_fill(cluster, "k", 100);
+    node_expect(nodes[0], "OK", "SET deleted later");
+    node_expect(nodes[0], "OK", "SAVE");
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    node_integer(nodes[1], "DEL deleted");
+    save_in_sync(nodes[2], nodes[1]);
+    cut_power(nodes[1], nodes[0], nodes[2]);
+    port = node_port(nodes[2]);
+    cr_expect(wait_for(30000, (slotctl("-p %d --json check", port),
+                                  slotctl_printed(scratch_printf("let %d take over", port)))),
+        "%s", slotctl_output);
+}
