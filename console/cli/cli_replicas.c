@@ -89,8 +89,44 @@ void cli_replicas_announce(struct cli *cli)
     }
 }
 
+/* False: the primary has replicas, and none has reached its current offset by the deadline. */
+static bool cli_replicas_await_any(struct cli *cli, int primary, int64_t deadline)
+{
+    const struct model *model = cli->model;
+    struct address own = model->nodes[primary]->address, running[MODEL_REPLICAS_MAX];
+    int replicas[MODEL_REPLICAS_MAX];
+    unsigned all = model_shard_replicas(model, model->nodes[primary]->shard, replicas), count = 0;
+    for (unsigned r = 0; r < all; r++)
+        if (!model_node_is_lost(model->nodes[replicas[r]]))
+            running[count++] = model->nodes[replicas[r]]->address;
+    struct cli_position goal;
+    if (count > 0 && cli_replicas_ask_position(cli, &own, &goal))
+        for (unsigned r = 0; r < count; r++)
+            if (cli_replicas_await(cli, &running[r], &goal, deadline))
+                return true;
+    return all == 0;
+}
+
+/* The wait is short, because clients are stopped at the end of import --follow. */
+static void cli_replicas_await_all(struct cli *cli)
+{
+    enum { LIMIT_MS = 3000 };
+    int64_t deadline = client_now() + LIMIT_MS;
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        const struct model_node *node = cli->model->nodes[i];
+        struct finding_text name = finding_node_name(cli->model, i);
+        if (node->slot_count > 0 && node->figures.keys > 0 &&
+            !cli_replicas_await_any(cli, i, deadline))
+            cli_announce(cli,
+                "warning: no replica of %s has confirmed the new keys, so a failover could lose "
+                "them. Keep their source until slotctl status shows a replica in sync",
+                name.text);
+    }
+}
+
 bool cli_replicas_check(struct cli *cli, struct error *error)
 {
+    cli_replicas_await_all(cli);
     struct node_id *ids = memory_alloc_zeroed(cli->model->node_count + 1, sizeof *ids);
     size_t count = 0;
     bool complete = true;

@@ -24,7 +24,8 @@ bool cli_replicas_await(struct cli *cli, const struct address *replica,
 
 /* Before keys are written: warns of replicas that may read less than their primary does. */
 void cli_replicas_announce(struct cli *cli);
-/* Afterwards: false if such a replica is missing keys. */
+/* Afterwards: waits briefly for one replica of each primary, and warns if none catches up. Returns
+ * false if a replica has skipped keys. */
 bool cli_replicas_check(struct cli *cli, struct error *error);
 
 #endif

@@ -562,3 +562,16 @@ Test(console_restore, values_that_grow_in_the_target_evict_no_keys)
     cr_expect_gt(node_integer(node, "DBSIZE"), 0);
     cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
 }
+
+Test(console_restore, an_import_warns_if_no_replica_has_the_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *old = node_start("");
+    const char *line = scratch_printf(
+        "-p %d --yes import %s --replace", cluster_first_port(cluster), node_address(old));
+    node_expect(old, "OK", "SET k v");
+    cr_expect(slotctl("%s", line) == 0 && !slotctl_printed("no replica of"), "%s", slotctl_output);
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_integer(cluster->nodes[0], "CLIENT KILL TYPE replica");
+    cr_expect(slotctl("%s", line) == 0 && slotctl_printed("no replica of"), "%s", slotctl_output);
+}
