@@ -12,6 +12,14 @@ TestSuite(console_snapshots, .init = nodes_begin, .fini = nodes_end, .timeout = 
 
 #define SNAPSHOTS "save 3600 1\nmaxmemory-policy noeviction\nrepl-diskless-sync-delay 0\n"
 
+/* All primaries but the last have 20 slots, so they are quick to empty. */
+static struct cluster *start_uneven(int primaries)
+{
+    struct cluster *cluster = cluster_start_nodes(primaries, 0, SNAPSHOTS);
+    cluster_form_unevenly(cluster, primaries - 1);
+    return cluster;
+}
+
 static void expect_keys_after_crash(struct node *node, int64_t keys)
 {
     node_kill(node);
@@ -45,12 +53,12 @@ Test(console_snapshots, a_target_saves_the_keys_that_it_has_received, CASE_TEST)
 
 Test(console_snapshots, a_primary_is_not_emptied_until_its_target_has_saved, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    struct cluster *cluster = start_uneven(2);
     struct node *target = cluster->nodes[1];
-    cluster_fill(cluster, "k", 100);
+    cluster_fill(cluster, "{06S}", 100);
     const char *obstacle = block_saves(target);
     cr_assert_eq(reshard(target, "0-16383"), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("8191 of 8192 slots were moved"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("19 of 20 slots were moved"), "%s", slotctl_output);
     rmdir(obstacle);
     cr_assert_eq(slotctl("-p %d --yes resume 1", node_port(target)), 0, "%s", slotctl_output);
     expect_keys_after_crash(target, 100);
@@ -114,27 +122,27 @@ Test(console_snapshots, a_shard_without_persistence_is_not_left_with_one_copy_si
 
 Test(console_snapshots, a_primary_is_not_emptied_until_an_earlier_target_has_saved, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    struct cluster *cluster = start_uneven(3);
     cluster_fill(cluster, "{06S}", 10);
     const char *obstacle = block_saves(cluster->nodes[1]);
     cr_assert_eq(reshard(cluster->nodes[1], "0"), 1, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("resume"), "%s", slotctl_output);
-    cr_assert_eq(reshard(cluster->nodes[2], "1-5460"), 1, "%s", slotctl_output);
+    cr_assert_eq(reshard(cluster->nodes[2], "1-19"), 1, "%s", slotctl_output);
     rmdir(obstacle);
-    cr_assert_eq(reshard(cluster->nodes[2], "1-5460"), 0, "%s", slotctl_output);
+    cr_assert_eq(reshard(cluster->nodes[2], "1-19"), 0, "%s", slotctl_output);
     expect_keys_after_crash(cluster->nodes[1], 10);
 }
 
 Test(console_snapshots, no_snapshot_is_replaced_while_keys_are_missing, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
-    cluster_fill(cluster, "k", 300);
+    struct cluster *cluster = start_uneven(3);
+    cluster_fill(cluster, "k", 3000);
     slotctl("-p %d check", cluster_first_port(cluster));
-    expect_keys_after_crash(cluster->nodes[1], 0);
+    expect_keys_after_crash(cluster->nodes[2], 0);
     cluster_wait_ok(cluster, 20000);
-    cr_expect_eq(reshard(cluster->nodes[2], "0-5460"), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("5460 of 5461 slots were moved"), "%s", slotctl_output);
-    cr_expect_eq(node_info_number(cluster->nodes[2], "rdb_saves"), 0);
+    cr_expect_eq(reshard(cluster->nodes[1], "0-19"), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("19 of 20 slots were moved"), "%s", slotctl_output);
+    cr_expect_eq(node_info_number(cluster->nodes[1], "rdb_saves"), 0);
 }
 
 Test(console_snapshots, an_old_snapshot_of_the_source_opens_no_slot_on_its_successor, CASE_TEST)
@@ -154,24 +162,25 @@ Test(console_snapshots, an_old_snapshot_of_the_source_opens_no_slot_on_its_succe
 
 Test(console_snapshots, several_primaries_can_be_emptied_at_once, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(8, 0, SNAPSHOTS);
+    struct cluster *cluster = start_uneven(8);
     struct node **nodes = cluster->nodes;
-    cluster_fill(cluster, "k", 3000);
-    cr_expect_eq(
-        slotctl("-p %d --yes rebalance --weight %d=0,%d=0,%d=0,%d=0", node_port(nodes[0]),
-            node_port(nodes[1]), node_port(nodes[2]), node_port(nodes[3]), node_port(nodes[4])),
+    cluster_fill(cluster, "k", 10000);
+    cr_expect_eq(slotctl("-p %d --yes rebalance --weight %d=0,%d=0,%d=0,%d=0,%d=406",
+                     node_port(nodes[0]), node_port(nodes[1]), node_port(nodes[2]),
+                     node_port(nodes[3]), node_port(nodes[4]), node_port(nodes[7])),
         0, "%s", slotctl_output);
 }
 
 Test(console_snapshots, a_source_keeps_its_snapshot_until_its_target_has_saved, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
-    cluster_fill(cluster, "k", 300);
+    struct cluster *cluster = start_uneven(3);
+    cluster_fill(cluster, "k", 3000);
     block_saves(cluster->nodes[2]);
     int port = cluster_first_port(cluster);
-    cr_expect_eq(slotctl("-p %d --yes rebalance --weight %d=0.2,%d=0", port, port,
+    cr_expect_eq(slotctl("-p %d --yes rebalance --weight %d=0.0005,%d=0 --threshold 0", port, port,
                      node_port(cluster->nodes[1])),
         1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("may not have saved the keys"), "%s", slotctl_output);
     cr_expect_eq(node_info_number(cluster->nodes[0], "rdb_saves"), 0);
 }
 
@@ -194,15 +203,15 @@ Test(console_snapshots, after_a_power_failure_the_advice_compares_the_snapshots,
 
 Test(console_snapshots, two_moves_do_not_empty_a_primary_until_their_targets_have_saved, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, SNAPSHOTS);
+    struct cluster *cluster = start_uneven(3);
     int port = node_port(cluster->nodes[2]);
     cluster_fill(cluster, "{06S}", 10);
-    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 1-5460", port, port));
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 1-19", port, port));
     block_saves(cluster->nodes[1]);
     setenv("XDG_STATE_HOME", node_path(cluster->nodes[1], "state"), 1); /* another host */
     cr_assert_eq(reshard(cluster->nodes[1], "0"), 1, "%s", slotctl_output);
     cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("5459 of 5460 slots were moved"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("18 of 19 slots were moved"), "%s", slotctl_output);
 }
 
 /* Starts to empty the first Redis primary into the second, and returns when the last slot is
@@ -210,8 +219,7 @@ Test(console_snapshots, two_moves_do_not_empty_a_primary_until_their_targets_hav
 static struct cluster *start_drain(void)
 {
     setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start_nodes(3, 0, SNAPSHOTS);
-    cluster_form_unevenly(cluster, 2);
+    struct cluster *cluster = start_uneven(3);
     struct node *target = cluster->nodes[1], *saver = cluster->nodes[2];
     int port = node_port(target);
     cluster_fill(cluster, "{06S}", 10);
