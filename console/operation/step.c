@@ -9,6 +9,7 @@
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
+#include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include <event2/event.h>
@@ -105,16 +106,22 @@ const struct model_node *step_node_in_model(const struct operation *operation, i
     return index != MODEL_NOBODY ? operation->options.model->nodes[index] : NULL;
 }
 
-bool step_has_polled(const struct operation *operation, int64_t since, uint64_t rounds, int awaited)
+struct step_poll step_poll_nodes(const struct operation *operation)
+{
+    int64_t now = client_now();
+    return (struct step_poll){ now, model_poll_request_round(operation->options.model) };
+}
+
+bool step_has_polled(const struct operation *operation, struct step_poll poll, int awaited)
 {
     const struct model *model = operation->options.model;
-    bool all = model->merged_at > since;
+    bool all = model->merged_at > poll.asked_at;
     for (size_t i = 0; all && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         all = (model_node_is_lost(node) && (int)i != awaited) ||
-              (node->figures_at > since && node->figures_at < model->merged_at);
+              (node->figures_at > poll.asked_at && node->figures_at < model->merged_at);
     }
-    return all || model->rounds >= rounds;
+    return all || model->rounds >= poll.rounds;
 }
 
 /* --- events --- */

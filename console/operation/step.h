@@ -31,6 +31,12 @@ struct step_sample {
     unsigned slots;
 };
 
+/* A poll of all nodes that a step has requested. */
+struct step_poll {
+    int64_t asked_at; /* client_now(); 0: there was none */
+    uint64_t rounds;  /* of the model, when it is complete */
+};
+
 enum step_save_result {
     STEP_SAVE_DONE,
     STEP_SAVE_UNFINISHED, /* slotctl has skipped the save, or has stopped waiting for it */
@@ -107,8 +113,7 @@ struct operation {
     /* State of the running step. */
     struct {
         unsigned polls;                /* so far */
-        int64_t asked_at;              /* when the last one began */
-        uint64_t rounds;               /* of the model, when it is complete */
+        struct step_poll poll;         /* the last one */
         struct model_key_count *count; /* owned; NULL: none is running */
         bool has_counted;              /* before an earlier step */
         bool is_named;                 /* a connection has the name of step_join.c */
@@ -182,11 +187,11 @@ void step_count_slot(struct operation *operation);
 
 /* Calls next from the loop after ms. A later call replaces an earlier one. */
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation));
-/* Whether the model has merged replies from after `since` (client_now), when
- * model_poll_request_round returned `rounds`. Lost nodes could each take the whole time limit, so
+/* Makes the model poll all nodes now. */
+struct step_poll step_poll_nodes(const struct operation *operation);
+/* Whether the model has merged the replies. Lost nodes could each take the whole time limit, so
  * they aren't waited for, except `awaited`: an index in the model, or MODEL_NOBODY. */
-bool step_has_polled(
-    const struct operation *operation, int64_t since, uint64_t rounds, int awaited);
+bool step_has_polled(const struct operation *operation, struct step_poll poll, int awaited);
 /* Calls step_begin for the first step, unless the plan would make a node with a full disk exit, or
  * reconfigure a node that can't save the change: then it ends the operation. */
 void step_disk_check(struct operation *operation);

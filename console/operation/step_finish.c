@@ -3,7 +3,6 @@
  * before it reports success. */
 #include "console/client/client.h"
 #include "console/model/model.h"
-#include "console/model/poll.h"
 #include "console/operation/step.h"
 
 enum { LOOK_MS = 5, SILENCE_MS = 6000 /* a node may only be busy, or have closed a connection */ };
@@ -56,8 +55,7 @@ static void step_finish_decide(struct operation *operation)
     const struct plan_step *resync = step_finish_find_resync(plan);
     if (resync != NULL)
         node = resync->peer;
-    if (!step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds,
-            step_node_index(operation, node))) {
+    if (!step_has_polled(operation, operation->guard.poll, step_node_index(operation, node))) {
         step_later(operation, LOOK_MS, step_finish_decide);
         return;
     }
@@ -80,8 +78,7 @@ static void step_finish_decide(struct operation *operation)
 
 static void step_finish_poll(struct operation *operation)
 {
-    operation->guard.asked_at = client_now();
-    operation->guard.rounds = model_poll_request_round(operation->options.model);
+    operation->guard.poll = step_poll_nodes(operation);
     step_later(operation, LOOK_MS, step_finish_decide);
 }
 

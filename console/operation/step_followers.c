@@ -9,8 +9,8 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/finding.h"
+#include "console/model/model.h"
 #include "console/model/permission.h"
-#include "console/model/poll.h"
 #include "console/operation/step.h"
 #include <event2/event.h>
 #include <stdlib.h>
@@ -43,8 +43,7 @@ struct follower {
 
 struct step_followers {
     struct event *timer;
-    int64_t moved_at; /* client_now() after the last move */
-    uint64_t rounds;  /* of the model, when all nodes have been polled since */
+    struct step_poll poll; /* after the last move */
     size_t count;
     struct follower **nodes; /* owned */
     int64_t merged_at;       /* of the model, when it was last searched for new replicas */
@@ -230,7 +229,7 @@ static const struct model_node *step_followers_find_failed(const struct follower
 static bool step_followers_is_awaited(const struct follower *follower, bool is_ending)
 {
     const struct operation *operation = follower->operation;
-    int64_t now = client_now(), waited = now - operation->followers->moved_at;
+    int64_t now = client_now(), waited = now - operation->followers->poll.asked_at;
     if (is_ending || step_followers_find_failed(follower) != NULL)
         return follower->is_pending && waited < operation->options.request_ms;
     return step_followers_may_be_barred(follower) && waited < SYNC_LIMIT_MS &&
@@ -244,11 +243,9 @@ bool step_followers_wait(
     struct step_followers *followers = operation->followers;
     if (followers == NULL)
         return false;
-    if (followers->moved_at == 0) {
-        followers->moved_at = client_now();
-        followers->rounds = model_poll_request_round(operation->options.model);
-    }
-    bool waits = !step_has_polled(operation, followers->moved_at, followers->rounds, MODEL_NOBODY);
+    if (followers->poll.asked_at == 0)
+        followers->poll = step_poll_nodes(operation);
+    bool waits = !step_has_polled(operation, followers->poll, MODEL_NOBODY);
     step_followers_update_all(operation);
     for (size_t i = 0; i < followers->count; i++)
         waits |= step_followers_is_awaited(followers->nodes[i], is_ending);

@@ -6,7 +6,6 @@
 #include "common/text.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
-#include "console/model/poll.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
 
@@ -68,11 +67,11 @@ static bool step_guard_is_needed(const struct operation *operation)
 static bool step_guard_has_replies(const struct operation *operation)
 {
     enum { RETURN_MS = 1000 };
-    int awaited =
-        step_current(operation)->peer_lost && client_now() - operation->guard.asked_at < RETURN_MS
-            ? step_node_index(operation, step_current(operation)->peer)
-            : MODEL_NOBODY;
-    return step_has_polled(operation, operation->guard.asked_at, operation->guard.rounds, awaited);
+    int awaited = step_current(operation)->peer_lost &&
+                          client_now() - operation->guard.poll.asked_at < RETURN_MS
+                      ? step_node_index(operation, step_current(operation)->peer)
+                      : MODEL_NOBODY;
+    return step_has_polled(operation, operation->guard.poll, awaited);
 }
 
 static bool step_guard_permits(
@@ -195,8 +194,7 @@ static void step_guard_decide(struct operation *operation)
 static void step_guard_poll(struct operation *operation)
 {
     operation->guard.polls++;
-    operation->guard.asked_at = client_now();
-    operation->guard.rounds = model_poll_request_round(operation->options.model);
+    operation->guard.poll = step_poll_nodes(operation);
     step_later(operation, LOOK_MS, step_guard_decide);
 }
 

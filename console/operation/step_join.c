@@ -120,7 +120,7 @@ static void step_join_wait(struct operation *operation)
     step_join_release(operation);
     if (operation->cancelling)
         step_end_cancelled(operation);
-    else if (client_now() - operation->guard.asked_at < LIMIT_MS)
+    else if (client_now() - operation->guard.poll.asked_at < LIMIT_MS)
         step_later(operation, AGAIN_MS + (client_now() * getpid()) % 101, step_join_try);
     else
         step_guard_refuse(operation, "someone else is adding this node to a cluster");
@@ -185,7 +185,7 @@ static void step_join_try(struct operation *operation)
 
 void step_join(struct operation *operation)
 {
-    operation->guard.asked_at = client_now();
+    operation->guard.poll.asked_at = client_now();
     step_join_try(operation);
 }
 

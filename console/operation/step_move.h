@@ -175,17 +175,15 @@ struct move_save {
     int next;                /* before the last slot: the position in two passes over the nodes */
     struct slot_set moved;   /* by the whole, when these passes began */
     int64_t keys_done;       /* of the whole, when the target last began to save */
-    int64_t asked_at;        /* client_now() of the poll before the last slot; 0: there was none */
-    uint64_t rounds;         /* of the model, when that poll is complete */
+    struct step_poll poll;   /* before the last slot */
     struct slot_set leaving; /* the slots that this step and other consoles take from the source */
 };
 
 /* The free memory of the target, see step_move_room.c. Times are client_now(). */
 struct move_room {
-    int64_t asked_at;    /* for the poll before the step */
-    uint64_t rounds;     /* of the model, when that poll is complete */
-    int64_t budget;      /* bytes */
-    int64_t measured_at; /* when the target last reported its memory, or failed to */
+    struct step_poll poll; /* before the step */
+    int64_t budget;        /* bytes */
+    int64_t measured_at;   /* when the target last reported its memory, or failed to */
     bool is_asking;
     bool is_known;  /* it has answered */
     bool is_unused; /* no keys have been sent since */

@@ -11,7 +11,6 @@
 #include "console/client/reply.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
-#include "console/model/poll.h"
 #include "console/operation/step_move.h"
 
 enum {
@@ -38,8 +37,8 @@ static void step_room_decide(struct operation *operation)
     const struct model *model = operation->options.model;
     const struct model_node *target = step_node_in_model(operation, move->target);
     struct error why;
-    if (target != NULL && target->figures_at <= move->room.asked_at &&
-        model->rounds < move->room.rounds) {
+    if (target != NULL && target->figures_at <= move->room.poll.asked_at &&
+        model->rounds < move->room.poll.rounds) {
         step_later(operation, LOOK_MS, step_room_decide);
     } else if (target != NULL &&
                !slot_set_overlaps(&target->slots, step_current(operation)->slots) &&
@@ -62,9 +61,7 @@ void step_room_check(struct operation *operation, void (*next)(struct operation 
         next(operation);
         return;
     }
-    operation->move->room = (struct move_room){ .asked_at = client_now(),
-        .rounds = model_poll_request_round(operation->options.model),
-        .next = next };
+    operation->move->room = (struct move_room){ .poll = step_poll_nodes(operation), .next = next };
     step_later(operation, LOOK_MS, step_room_decide);
 }
 

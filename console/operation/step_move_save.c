@@ -7,7 +7,6 @@
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/guard.h"
-#include "console/model/poll.h"
 #include "console/operation/step_move.h"
 #include "console/operation/step_move_others.h"
 
@@ -104,7 +103,7 @@ static bool step_move_save_is_due(const struct operation *operation, int node)
 static void step_move_save_await_poll(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    if (!step_has_polled(operation, move->save.asked_at, move->save.rounds, MODEL_NOBODY)) {
+    if (!step_has_polled(operation, move->save.poll, MODEL_NOBODY)) {
         step_later(operation, LOOK_MS, step_move_save_await_poll);
         return;
     }
@@ -131,8 +130,7 @@ static void step_move_save_on_clients(
         while (step_others_next(&list, &other))
             if (step_others_is_foreign_move(&other) && step_others_gives(&other, &slots))
                 slot_set_add_all(&save->leaving, &slots);
-    save->asked_at = client_now();
-    save->rounds = model_poll_request_round(operation->options.model);
+    save->poll = step_poll_nodes(operation);
     step_move_save_await_poll(operation);
 }
 
@@ -150,7 +148,7 @@ bool step_move_save_before_last(struct operation *operation)
     if (move->busy > 0 || slot_set_count(&move->left) != 1 ||
         step_current(operation)->left_behind || !step_move_save_applies_to_any(operation))
         return false;
-    if (move->save.asked_at == 0) { /* other programs may be taking the source's other slots */
+    if (move->save.poll.asked_at == 0) { /* other programs may be taking the source's other slots */
         move->save.is_pending = true;
         step_ask_words(
             operation, move->source, step_move_save_on_clients, NULL, "CLIENT", "LIST", NULL);
