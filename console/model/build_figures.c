@@ -47,6 +47,7 @@ static const struct {
     { "repl_backlog_size", offsetof(struct model_figures, backlog_size) },
     { "repl_backlog_first_byte_offset", offsetof(struct model_figures, backlog_start) },
     { "repl_backlog_histlen", offsetof(struct model_figures, backlog_used) },
+    { "total_net_repl_input_bytes", offsetof(struct model_figures, replicated_bytes) },
     { "sync_full", offsetof(struct model_figures, full_syncs) },
     { "sync_partial_ok", offsetof(struct model_figures, partial_syncs) },
     { "min_slaves_good_slaves", offsetof(struct model_figures, good_replicas) },

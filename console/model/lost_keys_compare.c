@@ -415,17 +415,20 @@ static int64_t lost_keys_count_missed(
                : seen->offset - shared;
 }
 
-/* Whether a former replica has restarted from an RDB file that lacked many of the keys, and shows
- * no history since. After a promotion, Redis and Valkey drop the file's replication ID as soon as
- * a replica connects. */
-static bool lost_keys_has_only_snapshot(
+/* Whether a former replica has restarted from files that may have lacked many of the keys, hasn't
+ * synchronized since, and has no offset to compare. Redis and Valkey report neither the offset of
+ * an append-only file nor the number of its keys. */
+static bool lost_keys_has_only_files(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;
     int64_t unseen = lost_keys_age(model, seen) - own->uptime * 1000;
-    return unseen > -1000 /* the uptime is in seconds */ && own->second_offset <= 0 &&
-           own->aof == MODEL_AOF_OFF && own->loaded_keys > 0 &&
-           !lost_keys_is_same_process(seen, node) && !lost_keys_was_flushed(model) &&
+    if (unseen <= -1000 /* the uptime is in seconds */ || own->replicated_bytes != 0 ||
+        lost_keys_is_same_process(seen, node) || lost_keys_was_flushed(model))
+        return false;
+    if (own->aof > MODEL_AOF_OFF)
+        return !model_node_is_slotd(node) && !seen->is_replica;
+    return recovery_find_fork(node).offset <= 0 && own->loaded_keys > 0 &&
            lost_keys_are_many(seen, recovery_count_unexpired(seen, unseen) - own->loaded_keys);
 }
 
@@ -438,7 +441,7 @@ static bool lost_keys_was_behind(
         lost_keys_count_missing(seen, node, node->figures.keys, lost_keys_age(model, seen));
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
-               lost_keys_has_only_snapshot(model, seen, node) ||
+               lost_keys_has_only_files(model, seen, node) ||
                (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }
@@ -573,7 +576,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
         lost_keys_find_holder(model, sets, set, node) };
     bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
                            (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
-                               node->figures.uptime * 1000 <= lost_keys_age(model, seen)) &&
+                               (node->figures.uptime - 1) * 1000 <= lost_keys_age(model, seen)) &&
                            lost_keys_count_rolled_back(seen, node) > 0;
     if (lost_keys_is_displaced(sets, set, node))
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;

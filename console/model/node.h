@@ -102,6 +102,7 @@ struct model_figures {
     int64_t loading_percent, loading_left; /* while loading; seconds */
     int64_t loading_since;                 /* seconds since 1970, by its own clock */
     int64_t replicas;                      /* connected replicas */
+    int64_t replicated_bytes;              /* received from primaries since its start */
     int64_t full_syncs, partial_syncs;     /* served to its replicas */
     int64_t backlog_size, backlog_used;    /* bytes */
     int64_t backlog_start;                 /* the offset of its first byte */

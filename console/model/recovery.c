@@ -179,17 +179,30 @@ bool recovery_may_be_pings(int64_t bytes)
     return bytes % RECOVERY_PING_BYTES == 0 && bytes / RECOVERY_PING_BYTES <= PINGS_MAX;
 }
 
+/* If Redis or Valkey is promoted straight from its files, it drops these two fields as soon as a
+ * replica connects. Its last sighting as a replica has the same information. */
+struct recovery_fork recovery_find_fork(const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    const struct model_last_seen *seen = &node->last_seen;
+    bool was_promoted = !own->replica && (seen->slots == 0 || seen->is_replica) && seen->keys > 0 &&
+                        seen->offset > 1 && strcmp(seen->run_id, node->run_id) == 0 &&
+                        strcmp(seen->replid, own->replid) != 0;
+    if (was_promoted && own->second_offset <= 0 && own->replicated_bytes == 0)
+        return (struct recovery_fork){ seen->replid, seen->offset + 1 };
+    return (struct recovery_fork){ own->replid2, own->second_offset };
+}
+
 /* If the process that was seen never saved, the RDB file has that process's master_replid2. PINGs
  * and expirations advance the offset without counting as unsaved changes. */
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    const struct model_figures *figures = &node->figures;
-    if (figures->second_offset <= 0 || seen->unsaved_changes <= 0 ||
-        (strcmp(figures->replid2, seen->replid) != 0 &&
-            strcmp(figures->replid2, seen->replid2) != 0))
+    struct recovery_fork fork = recovery_find_fork(node);
+    if (fork.offset <= 0 || seen->unsaved_changes <= 0 ||
+        (strcmp(fork.replid, seen->replid) != 0 && strcmp(fork.replid, seen->replid2) != 0))
         return 0;
-    int64_t bytes = seen->offset + 1 - figures->second_offset;
+    int64_t bytes = seen->offset + 1 - fork.offset;
     return bytes > 0 && !recovery_may_be_pings(bytes) ? bytes : 0;
 }
 

@@ -363,12 +363,15 @@ struct finding_text recovery_describe_alternative(
         format =
             "don't start %s before the takeover, unless its files are newer than the RDB file that "
             "the replica has loaded; slotctl check shows how to tell, and what to do then";
+    } else if (recovery->file_may_be_newer && recovery->disk == RECOVERY_DISK_UNKNOWN) {
+        format =
+            "if %s was writing a complete append-only file, or has a newer snapshot, start it "
+            "instead, as slotctl check describes. Otherwise, don't start it before the takeover";
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
             "replica was disconnected, with no restart in between: then back up the "
-            "replica's keys, and start it instead (with appendonly yes if it was writing a "
-            "complete append-only file)";
+            "replica's keys, and start it instead";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "don't start %s before the takeover, unless it was writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";

@@ -291,20 +291,58 @@ static void save_in_sync(struct node *replica, struct node *primary)
     node_expect(replica, "OK", "SAVE");
 }
 
-Test(console_snapshots, a_takeover_from_an_old_snapshot_is_reported, CASE_TEST)
+/* Promotes the second node of three, and runs check when the third follows it. */
+static void take_over_and_expect(struct node **nodes, const char *report)
 {
-    setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start(1, 2, SNAPSHOTS);
-    struct node **nodes = cluster->nodes;
-    cluster_fill(cluster, "k", 2000);
-    save_in_sync(nodes[1], nodes[0]);
-    cluster_fill(cluster, "later", 1000);
-    cut_power(nodes[0], nodes[1], nodes[2]);
     wait_until(20000, node_info_number(nodes[1], "loading") == 0);
     node_expect(nodes[1], "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_in_sync(nodes[2], nodes[1]));
     slotctl("-p %d --json check", node_port(nodes[1]));
-    cr_expect(slotctl_printed("has lost 1,000 of 3,000 keys"), "%s", slotctl_output);
+    cr_expect(slotctl_printed(report), "%s", slotctl_output);
+}
+
+static struct cluster *start_saved_redis(const char *config)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(1, 2, SNAPSHOTS "%s", config);
+    cluster_fill(cluster, "k", 2000);
+    save_in_sync(cluster->nodes[1], cluster->nodes[0]);
+    return cluster;
+}
+
+Test(console_snapshots, a_takeover_from_an_old_snapshot_is_reported, CASE_TEST)
+{
+    struct cluster *cluster = start_saved_redis("");
+    struct node **nodes = cluster->nodes;
+    cluster_fill(cluster, "later", 1000);
+    cut_power(nodes[0], nodes[1], nodes[2]);
+    take_over_and_expect(nodes, "has lost 1,000 of 3,000 keys");
+}
+
+Test(console_snapshots, a_takeover_that_only_undoes_changes_is_reported, CASE_TEST)
+{
+    struct cluster *cluster = start_saved_redis("");
+    struct node **nodes = cluster->nodes;
+    cluster_fill(cluster, "k", 1000);
+    cut_power(nodes[0], nodes[1], nodes[2]);
+    wait_until(20000, node_info_number(nodes[1], "loading") == 0);
+    slotctl("-p %d check", node_port(nodes[1]));
+    take_over_and_expect(nodes, "of writes");
+}
+
+Test(console_snapshots, a_takeover_from_an_old_append_only_file_is_reported, CASE_TEST)
+{
+    struct cluster *cluster = start_saved_redis("appendonly yes\nappendfsync always\n");
+    struct node **nodes = cluster->nodes;
+    node_wait_aof_rewrite(nodes[1]);
+    node_expect(nodes[1], "OK", "CONFIG SET appendonly no");
+    cluster_fill(cluster, "later", 1000);
+    cut_power(nodes[0], nodes[1], nodes[2]);
+    wait_until(20000, node_info_number(nodes[1], "loading") == 0);
+    slotctl(
+        "-p %d -n failover %d --takeover --accept-loss", node_port(nodes[1]), node_port(nodes[1]));
+    cr_expect(slotctl_printed("append-only file, or has a newer"), "%s", slotctl_output);
+    take_over_and_expect(nodes, "has lost 1,000 of 3,000 keys");
 }
 
 Test(console_snapshots, a_snapshot_from_after_a_failover_wins_over_a_larger_one, CASE_TEST)
