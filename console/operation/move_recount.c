@@ -330,6 +330,8 @@ static enum move_verdict move_recount_judge(const struct move_recount *recount, 
         source != MODEL_NOBODY && !recount->model->nodes[source]->replica &&
         recount->model->nodes[source]->config_epoch > recount->record.source_epoch;
     shortfall.has_restarted &= target != MODEL_NOBODY && !recount->model->nodes[target]->replica;
+    if (shortfall.is_disowned) /* new keys may hide the loss in the others */
+        slot_set_add_all(&shortfall.slots, &recount->source.disowned);
     return move_record_judge(&recount->record, &shortfall, text);
 }
 
@@ -373,7 +375,7 @@ static void move_recount_conclude(struct move_recount *recount)
     enum move_verdict verdict = move_recount_judge(recount, &text);
     if (verdict >= MOVE_MAYBE_LOST)
         move_recount_end_with_loss(recount, verdict == MOVE_LOST, &text);
-    else if (move_recount_has_source(recount))
+    else if (move_recount_has_source(recount) && !recount->shortfall.is_disowned)
         move_recount_end_complete(recount);
     else
         move_recount_postpone(recount);
@@ -482,6 +484,8 @@ static void move_recount_on_keys(void *context, unsigned failed)
         move_record_compare(
             &recount->record, s, model->slot_keys[s] + arrived, &recount->shortfall);
     }
+    recount->shortfall.is_disowned =
+        slot_set_overlaps(&recount->shortfall.slots, &recount->source.disowned);
     if (recount->shortfall.keys > 0)
         move_recount_ask_stats(recount);
     else if (failed == 0)

@@ -22,6 +22,8 @@ void move_recount_run_soon(struct move_recount *recount);
 struct move_recount_source {
     struct node_id id;
     struct slot_set leaving; /* the last slots of the move */
+    /* The target has just lost these slots, so nothing explains missing keys in them. */
+    struct slot_set disowned;
     bool may_evict; /* the user has accepted evictions, which also affect the earlier moves */
     const struct move_record *unsaved; /* of that move, if it has no file; otherwise NULL */
     /* Called once, from the loop; it may stop the recount. `loss` describes the first loss, or is

@@ -362,6 +362,8 @@ static void step_count_elsewhere(struct operation *operation)
         .leaving = *step_current(operation)->slots,
         .done = step_count_on_recounted,
         .context = operation };
+    if (move->count.shortfall.is_disowned)
+        source.disowned = move->count.shortfall.slots;
     move->count.shortfall = (struct move_shortfall){ 0 };
     move->count.is_given_up = true;
     move->recount = move_recount_start_source(operation->options.model, &source);

@@ -22,23 +22,30 @@ static bool step_move_save_has_received_all(const struct operation *operation, i
     return true;
 }
 
+static void step_move_save_fail(
+    struct operation *operation, int node, const char *name, const char *why)
+{
+    struct step_move *move = operation->move;
+    if (move->failing)
+        return;
+    text_print(move->failure, sizeof move->failure,
+        "back up the data files of %s, because %s may not have saved the keys moved from there: %s",
+        step_node_name(operation, move->source), name, why);
+    move->failed_at = node;
+    move->failing = true;
+}
+
 static void step_move_save_end(
     struct operation *operation, int node, enum step_save_result result, const char *why)
 {
     struct step_move *move = operation->move;
-    if (result == STEP_SAVE_DONE) {
+    if (result == STEP_SAVE_DONE)
         operation->plan.nodes[node].has_saved |= move->save.is_final;
-    } else if (result == STEP_SAVE_DENIED || (result == STEP_SAVE_UNFINISHED &&
-                                                 (move->save.has_ended || operation->cancelling))) {
+    else if (result == STEP_SAVE_DENIED ||
+             (result == STEP_SAVE_UNFINISHED && (move->save.has_ended || operation->cancelling)))
         step_save_warn(operation, node, why);
-    } else if (!move->failing) {
-        text_print(move->failure, sizeof move->failure,
-            "back up the data files of %s, because %s may not have saved the keys moved from "
-            "there: %s",
-            step_node_name(operation, move->source), step_node_name(operation, node), why);
-        move->failed_at = node;
-        move->failing = true;
-    }
+    else
+        step_move_save_fail(operation, node, step_node_name(operation, node), why);
 }
 
 static void step_move_save_on_done(
@@ -142,6 +149,21 @@ bool step_move_save_applies_to_any(const struct operation *operation)
     return false;
 }
 
+/* A step can only send commands to the nodes of its plan. A resumed move has a new plan. */
+static void step_move_save_check_new_primaries(struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        bool is_new = model->nodes[i]->slot_count > 0 && guard_relies_on_snapshots(model, i);
+        for (size_t n = 0; is_new && n < operation->plan.node_count; n++)
+            is_new = !node_id_equal(&operation->plan.nodes[n].id, &model->nodes[i]->id);
+        if (is_new)
+            step_move_save_fail(operation, operation->move->source,
+                finding_node_name(model, i).text,
+                "it has become a primary during the move, and will save when you continue");
+    }
+}
+
 bool step_move_save_before_last(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -156,6 +178,7 @@ bool step_move_save_before_last(struct operation *operation)
     }
     if (!step_move_empties_source(operation))
         return false;
+    step_move_save_check_new_primaries(operation);
     int count = (int)operation->plan.node_count;
     if (move->save.next == 0)
         move->save.moved = operation->whole->moved;
@@ -169,6 +192,15 @@ bool step_move_save_before_last(struct operation *operation)
     return false;
 }
 
+/* Whether an interrupted run may have moved keys to the target that it hasn't saved. */
+static bool step_move_save_may_be_overdue(const struct operation *operation)
+{
+    int node = operation->move->target;
+    const struct model_node *target = step_node_in_model(operation, node);
+    return operation->plan.kind != PLAN_REPAIR && operation->whole->keys_done == 0 &&
+           target != NULL && target->figures.keys > 0 && target->figures.unsaved_changes > 0;
+}
+
 bool step_move_save_after_last(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -176,7 +208,8 @@ bool step_move_save_after_last(struct operation *operation)
         return false;
     move->save.has_ended = true;
     bool has_new_keys = operation->whole->keys_done > move->save.keys_done ||
-                        operation->whole->has_uncounted || step_current(operation)->resumed;
+                        operation->whole->has_uncounted || step_current(operation)->resumed ||
+                        step_move_save_may_be_overdue(operation);
     return has_new_keys && step_move_save_applies(operation, move->target) &&
            (step_move_save_has_received_all(operation, move->target) ||
                step_move_empties_source(operation)) &&

@@ -232,13 +232,13 @@ static struct cluster *start_drain(void)
     return cluster;
 }
 
-static void finish_drain(struct cluster *cluster)
+static void finish_drain(struct cluster *cluster, int exit_code)
 {
     const char *line = strstr(node_log(cluster->nodes[2]), "started by pid");
     int child;
     cr_assert(line != NULL && sscanf(line, "started by pid %d", &child) == 1);
     kill(child, SIGUSR1); /* aborts the save, which slotctl repeats */
-    cr_expect_eq(slotctl_release(), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl_release(), exit_code, "%s", slotctl_output);
 }
 
 Test(console_snapshots, a_move_keeps_its_lock_during_a_snapshot, CASE_TEST)
@@ -246,7 +246,7 @@ Test(console_snapshots, a_move_keeps_its_lock_during_a_snapshot, CASE_TEST)
     struct cluster *cluster = start_drain();
     node_integer(cluster->nodes[0], "CLIENT KILL TYPE normal");
     cr_expect(wait_for(20000, strstr(node_text(cluster->nodes[0], "CLIENT LIST"), ":0-19 ")));
-    finish_drain(cluster);
+    finish_drain(cluster, 0);
 }
 
 Test(console_snapshots, keys_that_another_tool_has_moved_from_the_target_are_not_lost, CASE_TEST)
@@ -258,7 +258,7 @@ Test(console_snapshots, keys_that_another_tool_has_moved_from_the_target_are_not
                           "--cluster-to %s --cluster-slots 1 --cluster-yes",
                           node_port(from), node_id(from), node_id(to)) == 0);
     cr_assert_eq(node_integer(to, "DBSIZE"), 11);
-    finish_drain(cluster);
+    finish_drain(cluster, 0);
 }
 
 Test(console_snapshots, a_replica_added_during_a_drain_is_not_elected_without_data, CASE_TEST)
@@ -269,7 +269,7 @@ Test(console_snapshots, a_replica_added_during_a_drain_is_not_elected_without_da
     cr_assert_eq(slotctl("-p %d --yes add 127.0.0.1:%d --to %d", source, late, source), 0, "%s",
         slotctl_output);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET repl-diskless-sync-delay 5");
-    finish_drain(cluster);
+    finish_drain(cluster, 0);
     cr_expect(
         slotctl_printed(scratch_printf("%d has joined another shard", late)), "%s", slotctl_output);
 }
@@ -361,4 +361,40 @@ Test(console_snapshots, a_snapshot_from_after_a_failover_wins_over_a_larger_one,
     cr_expect(wait_for(30000, (slotctl("-p %d --json check", port),
                                   slotctl_printed(scratch_printf("let %d take over", port)))),
         "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_target_saves_even_if_the_remaining_slots_are_empty, CASE_TEST)
+{
+    struct cluster *cluster = start_uneven(2);
+    node_expect(cluster->nodes[1], "OK", "SET foo bar");
+    cr_assert_eq(reshard(cluster->nodes[1], "0"), 0, "%s", slotctl_output);
+    expect_keys_after_crash(cluster->nodes[1], 1);
+}
+
+Test(console_snapshots, a_drain_does_not_skip_a_shard_that_has_failed_over, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(3, 1, SNAPSHOTS);
+    cluster_form_unevenly(cluster, 2);
+    struct node *successor = cluster_replica_of(cluster, cluster->nodes[2]);
+    int port = node_port(cluster->nodes[1]);
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 0-19", port, port));
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(successor, "master") && cluster_is_healthy(cluster));
+    cr_assert_eq(slotctl_release(), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed(scratch_printf("%d saves", node_port(successor))), "%s", slotctl_output);
+}
+
+Test(console_snapshots, old_deletions_do_not_explain_the_loss_of_a_seized_slot, CASE_TEST)
+{
+    struct cluster *cluster = start_drain();
+    struct node *other = cluster->nodes[2];
+    node_integer(other, "DEL {foo}absent");
+    wait_until(20000, strstr(node_text(other, "CLUSTER BUMPEPOCH"), "BUMPED"));
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(other));
+    wait_until(
+        20000, node_integer(cluster->nodes[1], "DBSIZE") == 0 && cluster_agrees_on_owners(cluster));
+    finish_drain(cluster, 1);
+    cr_expect(slotctl_printed("10 keys of slot 0 may be lost"), "%s", slotctl_output);
 }
