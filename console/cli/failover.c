@@ -1,7 +1,6 @@
 /* failover: makes a replica the primary of its shard. */
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
-#include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/plan_failover.h"
 
@@ -56,10 +55,9 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     }
     if (!possible)
         return failover_refuse(cli, node, mode, &error);
-    bool has_last_copy = cli->model->nodes[node]->last_seen.is_split;
     code = cli_plan_run(cli, &plan);
-    /* After further failovers, nothing would show that the last copy has survived. */
-    if (code == CLI_DONE && has_last_copy && model_poll_refresh(cli->model, &error))
+    /* Later writes, restarts and failovers could hide whether the new primary has all keys. */
+    if (code == CLI_DONE)
         last_seen_update(cli->model, false);
     return code;
 }

@@ -424,7 +424,8 @@ static bool lost_keys_has_only_files(
     const struct model_figures *own = &node->figures;
     int64_t unseen = lost_keys_age(model, seen) - own->uptime * 1000;
     if (unseen <= -1000 /* the uptime is in seconds */ || own->replicated_bytes != 0 ||
-        lost_keys_is_same_process(seen, node) || lost_keys_was_flushed(model))
+        lost_keys_shared_offset(seen, node) >= 0 || lost_keys_is_same_process(seen, node) ||
+        lost_keys_was_flushed(model))
         return false;
     if (own->aof > MODEL_AOF_OFF)
         return !model_node_is_slotd(node) && !seen->is_replica;
@@ -714,7 +715,7 @@ static struct model_event lost_keys_describe(
                    lost_keys_shared_offset(seen, node) >= 0 &&
                    lost_keys_has_shrunk(model, seen, node, 0);
     /* Redis and Valkey don't report that they have loaded such a file once it is disabled. */
-    bool may_have_loaded = !lost_keys_has_missed_history(seen, node) &&
+    bool may_have_loaded = node->figures.keys > left && !lost_keys_has_missed_history(seen, node) &&
                            lost_keys_shared_offset(seen, node) < 0 &&
                            seen->saving == MODEL_SAVES_AOF && !model_node_is_slotd(node) &&
                            node->figures.keys >= lost_keys_count_unexpired(model, seen) / 2;

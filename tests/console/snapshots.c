@@ -398,3 +398,20 @@ Test(console_snapshots, old_deletions_do_not_explain_the_loss_of_a_seized_slot, 
     finish_drain(cluster, 1);
     cr_expect(slotctl_printed("10 keys of slot 0 may be lost"), "%s", slotctl_output);
 }
+
+Test(console_snapshots, deletions_after_a_planned_failover_are_no_loss, CASE_TEST)
+{
+    struct cluster *cluster = start_saved_redis("appendonly yes\n");
+    struct node *successor = cluster->nodes[1];
+    int port = node_port(successor);
+    cluster_fill(cluster, "{a}", 500);
+    node_wait_aof_rewrite(successor);
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    node_integer(
+        successor, "EVAL %s 1 a", "return redis.call('DEL', unpack(redis.call('KEYS', '{a}*')))");
+    node_stop(successor);
+    node_restart(successor);
+    cluster_wait_ok(cluster, 20000);
+    slotctl("-p %d --json check", port);
+    cr_expect_not(slotctl_printed("keys-lost"), "%s", slotctl_output);
+}
