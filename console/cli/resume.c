@@ -256,6 +256,24 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
     return CLI_DONE;
 }
 
+/* A target that already has all its slots isn't part of the new plan, so it won't save. */
+static void resume_warn_of_unsaved(struct cli *cli, const struct operation_entry *entry)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        struct slot_set arriving = { { 0 } };
+        if (!interrupted_may_be_unsaved(entry, model, i))
+            continue;
+        operation_about_add_arriving(entry->about, model, i, &arriving);
+        if (slot_set_is_subset(&arriving, &model->nodes[i]->slots))
+            cli_announce(cli,
+                "warning: %s may not have saved the keys that it has received. Unless slotctl "
+                "check "
+                "reports lost keys, run BGSAVE there, so that the moved keys survive a crash",
+                finding_node_name(model, i).text);
+    }
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -300,6 +318,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     }
     if (back)
         operation_file_reverse(file);
+    else
+        resume_warn_of_unsaved(cli, entry);
     struct operation_file *outer = cli->file;
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;

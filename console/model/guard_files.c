@@ -53,6 +53,12 @@ bool guard_relies_on_snapshots(const struct model *model, int index)
     return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
 }
 
+bool guard_has_unknown_save_rules(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    return node->figures.aof == MODEL_AOF_OFF && model_node_saving(node) == MODEL_SAVES_UNKNOWN;
+}
+
 /* Any node's RDB file may have the lost keys, because slotctl doesn't know all past slot moves. */
 bool guard_check_extra_save(const struct model *model, int index, struct error *error)
 {

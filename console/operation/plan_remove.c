@@ -161,6 +161,12 @@ static int plan_remove_find_unsaved(const struct model *model, int index)
 static void plan_remove_keep_disk_copy(struct plan *plan, const struct model *model, int index)
 {
     int primary = plan_primary_of(model, index);
+    if (primary != MODEL_NOBODY && primary != index && model->nodes[primary]->figures.keys > 0 &&
+        guard_has_unknown_save_rules(model, primary))
+        plan_note(plan,
+            "warning: slotctl can't read the save rules of %s (CONFIG GET). If it relies on "
+            "snapshots, run BGSAVE there first, because %s may have the only files with its keys",
+            finding_node_name(model, primary).text, finding_node_name(model, index).text);
     if (guard_find_files(model, index).state != GUARD_FILES_NONE)
         return;
     plan_note(plan,

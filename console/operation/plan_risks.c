@@ -92,6 +92,11 @@ static void plan_risks_note_snapshot(
     if (guard_relies_on_snapshots(model, move->to))
         plan_note(plan, "targets that rely on snapshots run BGSAVE after the keys have arrived; "
                         "until then, a crash can lose these keys");
+    else if (guard_has_unknown_save_rules(model, move->to))
+        plan_note(plan,
+            "warning: slotctl can't read the save rules of a target (CONFIG GET). If the "
+            "target relies on snapshots, copy the source's files first, and run BGSAVE "
+            "on the target afterwards");
     if (model_node_saving_at_restart(target) != MODEL_SAVES_AOF &&
         !setting_evicts_any_key(&target->settings) &&
         model_best_replica(model, target) == MODEL_NOBODY &&
