@@ -189,12 +189,16 @@ static void aof_load_note_position(struct input *in, struct bytes line)
     memcpy(result->stream_id, line.data + ID_AT, JOURNAL_ID_LEN);
 }
 
-/* Skips a line like #TS:1700000000. RESP_MORE: its end has not been read yet. */
+/* Skips a line like #TS:1700000000. RESP_MORE: its end has not been read yet. The line must be
+ * printable ASCII, because a damaged block that begins in it would make it extend over commands. */
 static enum resp_status aof_load_skip_annotation(struct input *in, const char *data, size_t len)
 {
     const char *end = memchr(data, '\n', len);
     if (end == NULL)
         return len > ANNOTATION_MAX ? RESP_ERROR : RESP_MORE;
+    for (const char *at = data; at < end - 1; at++)
+        if (*at < ' ' || *at > '~')
+            return RESP_ERROR;
     aof_load_consume(in, (size_t)(end - data) + 1);
     in->result->stream_end -= end - data + 1; /* the replication stream has none */
     aof_load_note_position(in, (struct bytes){ data, (size_t)(end - data) });

@@ -84,6 +84,18 @@ Test(aof_load, a_file_whose_lines_end_with_cr_is_not_taken_for_one_annotation)
     cr_expect(!loaded.ok && loaded.result.truncated == 0);
 }
 
+Test(aof_load, damage_that_begins_in_an_annotation_hides_no_commands)
+{
+    static const char fillers[] = { '\0', '\xff', '\r' };
+    for (size_t i = 0; i < sizeof fillers; i++) {
+        char text[] = "#TS:1700000000\r\n" NUMBER_0 NUMBER_1;
+        memset(text + 6, fillers[i], sizeof text - sizeof NUMBER_1 - 8); /* up to a line ending */
+        struct test_aof_content loaded =
+            load_increment(scratch_folder(), (struct bytes){ text, sizeof text - 1 });
+        cr_expect(!loaded.ok && loaded.result.truncated == 0, "%d", fillers[i]);
+    }
+}
+
 /* Damages each byte of all commands but the last. Either the error names the offset, or a number or
  * an annotation has changed and everything is loaded. Nothing is cut off. */
 Test(aof_load, damage_before_the_end_is_never_cut_off)
