@@ -11,6 +11,7 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/open_slots.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/move_recount.h"
@@ -262,10 +263,10 @@ static void resume_warn_of_unsaved(struct cli *cli, const struct operation_entry
     const struct model *model = cli->model;
     for (int i = 0; i < (int)model->node_count; i++) {
         struct slot_set arriving = { { 0 } };
-        if (!interrupted_may_be_unsaved(entry, model, i))
+        if (!guard_relies_on_snapshots(model, i) || model->nodes[i]->figures.unsaved_changes <= 0)
             continue;
         operation_about_add_arriving(entry->about, model, i, &arriving);
-        if (slot_set_is_subset(&arriving, &model->nodes[i]->slots))
+        if (!slot_set_is_empty(&arriving) && slot_set_is_subset(&arriving, &model->nodes[i]->slots))
             cli_announce(cli,
                 "warning: %s may not have saved the keys that it has received. Unless slotctl "
                 "check "

@@ -1,7 +1,6 @@
 #include "console/operation/interrupted.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
-#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
@@ -135,27 +134,6 @@ bool interrupted_may_have_lost_keys(
     return arrival == ARRIVAL_LOST || arrival == ARRIVAL_UNKNOWN;
 }
 
-bool interrupted_may_be_unsaved(
-    const struct operation_entry *entry, const struct model *model, int node)
-{
-    struct slot_set arriving = { { 0 } };
-    if (json_object_get(entry->state, "moves_keys") == NULL ||
-        !guard_relies_on_snapshots(model, node) || model->nodes[node]->figures.unsaved_changes <= 0)
-        return false;
-    operation_about_add_arriving(entry->about, model, node, &arriving);
-    return slot_set_overlaps(&arriving, &model->nodes[node]->slots);
-}
-
-/* An operation that has failed or was cancelled has named the targets that haven't saved. */
-static bool interrupted_lacks_snapshot(
-    const struct operation_entry *entry, const struct model *model)
-{
-    for (int i = 0; interrupted_was_killed(entry) && i < (int)model->node_count; i++)
-        if (interrupted_may_be_unsaved(entry, model, i))
-            return true;
-    return false;
-}
-
 void interrupted_read(const struct model *model, struct operation_entries *entries)
 {
     size_t kept = 0;
@@ -165,8 +143,7 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
         struct error error;
         bool is_of = operation_about_is_of(entry.about, model);
         bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model) &&
-                       interrupted_trace_all(&entry, model, &(int){ 0 }) == ARRIVAL_SAFE &&
-                       !interrupted_lacks_snapshot(&entry, model);
+                       interrupted_trace_all(&entry, model, &(int){ 0 }) == ARRIVAL_SAFE;
         if (is_over)
             operation_file_remove(entry.number, &error);
         if (is_of && !is_over && !interrupted_is_undone(&entry, model)) {

@@ -8,10 +8,6 @@
 /* Forgets the operations that someone has undone by other means. If there may be any, it runs the
  * loop to poll the nodes again, so the dashboard can't use it. */
 void interrupted_forget_undone(struct model *model);
-/* Whether the node has received slots in the operation, relies on snapshots, and has unsaved
- * changes. */
-bool interrupted_may_be_unsaved(
-    const struct operation_entry *entry, const struct model *model, int node);
 /* Reads the operations of the model's cluster, also those that run or were cancelled. Those that
  * have reached their goal in the meantime are forgotten, and those that appear undone are left
  * out. Free them with operation_file_free_all. */

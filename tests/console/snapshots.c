@@ -6,7 +6,6 @@
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 TestSuite(console_snapshots, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
@@ -429,21 +428,17 @@ Test(console_snapshots, plans_warn_if_the_save_rules_are_unreadable, CASE_TEST)
     cr_expect(slotctl_printed("can't read the save rules"), "%s", slotctl_output);
 }
 
-Test(console_snapshots, resume_names_a_target_whose_snapshot_was_pending, CASE_TEST)
+Test(console_snapshots, resume_names_a_target_that_has_its_slots_but_no_snapshot, CASE_TEST)
 {
-    struct cluster *cluster = start_uneven(2);
-    struct node *target = cluster->nodes[1];
-    int port = node_port(target);
-    cluster_fill(cluster, "{06S}", 1000);
-    node_expect(target, "OK", "CONFIG SET rdb-key-save-delay 1000000");
-    pid_t pid = slotctl_start(node_path(target, "output"),
-        scratch_printf("-p %d --yes reshard --to %d --range 0", port, port));
-    wait_until(20000, node_info_number(target, "rdb_bgsave_in_progress") == 1);
-    kill(pid, SIGKILL);
-    waitpid(pid, NULL, 0);
-    cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("may not have saved the keys"), "%s", slotctl_output);
-    slotctl("-p %d resume", port);
-    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
-    node_kill(target); /* a shutdown would save slowly */
+    struct cluster *cluster = start_uneven(3);
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", 10000);
+    block_saves(cluster->nodes[1]);
+    block_saves(cluster->nodes[2]);
+    cr_assert_eq(slotctl("-p %d --yes rebalance --weight %d=0,%d=545", port, port,
+                     node_port(cluster->nodes[2])),
+        1, "%s", slotctl_output);
+    slotctl("-p %d -n resume 1", port);
+    cr_expect(
+        slotctl_printed("may not have saved the keys that it has received"), "%s", slotctl_output);
 }
