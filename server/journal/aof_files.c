@@ -380,9 +380,11 @@ static const struct aof_part *aof_files_find_later(const struct aof_files *files
     const struct aof_listing *listing, const struct aof_manifest *manifest,
     const struct aof_file *last, const char *suffix, int64_t size)
 {
+    /* Two merged lines of a manifest give one increment the seq of the next, so that counts too. */
+    int64_t after = last != NULL ? last->seq - (last->type == AOF_INCREMENT) : 0;
     for (size_t i = 0; i < listing->count; i++) {
         const struct aof_part *part = &listing->parts[i];
-        if (aof_files_parse_seq(files, part->name, suffix) > (last ? last->seq : 0) &&
+        if (aof_files_parse_seq(files, part->name, suffix) > after &&
             !aof_manifest_has_name(manifest, part->name) && part->size > size)
             return part;
     }

@@ -96,6 +96,17 @@ Test(aof_load, damage_that_begins_in_an_annotation_hides_no_commands)
     }
 }
 
+Test(aof_load, two_merged_lines_of_the_manifest_hide_no_file)
+{
+    const char *folder = scratch_folder();
+    test_aof_write_files(folder, MANIFEST, "file " INCR_1 " seq 2 type i\n", INCR_1, NUMBER_0,
+        INCR_2, NUMBER_1 NUMBER_2, NULL);
+    struct test_aof test = test_aof_create(folder, CONFIG_FSYNC_NO);
+    struct test_aof_content loaded = test_aof_load(&test);
+    cr_expect(!loaded.ok && strstr(loaded.error.text, "does not list it"), "%s", loaded.error.text);
+    test_aof_free(&test);
+}
+
 /* Damages each byte of all commands but the last. Either the error names the offset, or a number or
  * an annotation has changed and everything is loaded. Nothing is cut off. */
 Test(aof_load, damage_before_the_end_is_never_cut_off)
