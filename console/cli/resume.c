@@ -269,8 +269,7 @@ static void resume_warn_of_unsaved(struct cli *cli, const struct operation_entry
         if (!slot_set_is_empty(&arriving) && slot_set_is_subset(&arriving, &model->nodes[i]->slots))
             cli_announce(cli,
                 "warning: %s may not have saved the keys that it has received. Unless slotctl "
-                "check "
-                "reports lost keys, run BGSAVE there, so that the moved keys survive a crash",
+                "check reports lost keys, run BGSAVE there so that the moved keys survive a crash",
                 finding_node_name(model, i).text);
     }
 }

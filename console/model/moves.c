@@ -46,7 +46,7 @@ void model_moves_remember_owners(struct model *model)
 
 static void moves_name_shard(const struct model *model, int number, char *out, size_t size)
 {
-    snprintf(out, size, "no shard");
+    snprintf(out, size, "%s", number == NO_SHARD ? "no shard" : "an emptied shard");
     for (size_t i = 0; i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
         if ((int)shard->number == number) {

@@ -179,8 +179,8 @@ bool recovery_may_be_pings(int64_t bytes)
     return bytes % RECOVERY_PING_BYTES == 0 && bytes / RECOVERY_PING_BYTES <= PINGS_MAX;
 }
 
-/* If Redis or Valkey is promoted straight from its files, it drops these two fields as soon as a
- * replica connects. Its last sighting as a replica has the same information. */
+/* If Redis or Valkey is promoted straight from its files, it clears master_replid2 as soon as a
+ * replica connects. The ID and offset that it last reported as a replica are then used instead. */
 struct recovery_fork recovery_find_fork(const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;
@@ -414,7 +414,7 @@ static bool recovery_supersedes(const struct model *model, int primary, int a, i
                (strcmp(first->replid, second->replid2) == 0 && recovery_may_be_pings(own)));
 }
 
-/* Whether the node's data is from the history before the last one that the primary was seen with. */
+/* Whether the node's data has the replication ID that the primary last had as master_replid2. */
 static bool recovery_predates(const struct model_node *primary, const struct model_node *node)
 {
     struct model_last_seen known = recovery_last_known(primary);
@@ -422,7 +422,8 @@ static bool recovery_predates(const struct model_node *primary, const struct mod
            strcmp(known.replid2, recovery_history_of(&node->figures)) == 0;
 }
 
-/* recovery_continues for nodes that have restarted: an RDB file has no second replication ID. */
+/* Whether `a` has data from after a failover, and `b` has restarted with data from before it. An RDB
+ * file has no second replication ID, so recovery_continues can't tell. */
 static bool recovery_is_later(
     const struct model_node *primary, const struct model_node *a, const struct model_node *b)
 {
