@@ -106,7 +106,7 @@ bool guard_check_files(const struct model *model, int replica, struct error *err
 /* Whether the node would restart from its last snapshot. */
 bool guard_relies_on_snapshots(const struct model *model, int index);
 /* Whether the node has no append-only file, and slotctl can't read its save rules. Such a node is
- * not asked to save: without save rules, it would load that file at every later restart. */
+ * not asked to save: without save rules, it would load the same old snapshot at every restart. */
 bool guard_has_unknown_save_rules(const struct model *model, int index);
 /* guard_check_save for a snapshot that is only a precaution. It fails while any loss is reported. */
 bool guard_check_extra_save(const struct model *model, int index, struct error *error);

@@ -418,7 +418,7 @@ static int64_t lost_keys_count_missed(
 /* Whether a former replica has restarted from files that may have lacked many of the keys, hasn't
  * synchronized since, and has no offset to compare. Redis and Valkey report neither the offset of
  * an append-only file nor the number of its keys. */
-static bool lost_keys_has_only_files(
+static bool lost_keys_may_have_loaded_old_files(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;
@@ -429,7 +429,7 @@ static bool lost_keys_has_only_files(
         return false;
     if (own->aof > MODEL_AOF_OFF)
         return !model_node_is_slotd(node) && !seen->is_replica;
-    return recovery_find_fork(node).offset <= 0 && own->loaded_keys > 0 &&
+    return recovery_find_branch(node).offset <= 0 && own->loaded_keys > 0 &&
            lost_keys_are_many(seen, recovery_count_unexpired(seen, unseen) - own->loaded_keys);
 }
 
@@ -442,7 +442,7 @@ static bool lost_keys_was_behind(
         lost_keys_count_missing(seen, node, node->figures.keys, lost_keys_age(model, seen));
     return seen != &node->last_seen && lost_keys_are_many(seen, missing) &&
            (lost_keys_has_missed_history(seen, node) ||
-               lost_keys_has_only_files(model, seen, node) ||
+               lost_keys_may_have_loaded_old_files(model, seen, node) ||
                (!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }

@@ -20,7 +20,7 @@ int64_t lost_keys_count_rolled_back(
 {
     struct model_last_seen related = *seen;
     if (node->figures.aof == MODEL_AOF_OFF && seen->saving != MODEL_SAVES_AOF)
-        memcpy(related.replid, recovery_find_fork(node).replid, sizeof related.replid);
+        memcpy(related.replid, recovery_find_branch(node).replid, sizeof related.replid);
     int64_t bytes = recovery_count_rolled_back(&related, node);
     return bytes > 0 ? bytes : recovery_count_beyond_aof(node, seen->replid, seen->offset);
 }
@@ -53,9 +53,9 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
 
 int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct model_node *node)
 {
-    struct recovery_fork fork = recovery_find_fork(node);
-    return seen->offset > 0 && fork.offset > 0 && strcmp(fork.replid, seen->replid) == 0
-               ? fork.offset - 1
+    struct recovery_branch branch = recovery_find_branch(node);
+    return seen->offset > 0 && branch.offset > 0 && strcmp(branch.replid, seen->replid) == 0
+               ? branch.offset - 1
                : -1;
 }
 

@@ -181,7 +181,7 @@ bool recovery_may_be_pings(int64_t bytes)
 
 /* If Redis or Valkey is promoted straight from its files, it clears master_replid2 as soon as a
  * replica connects. The ID and offset that it last reported as a replica are then used instead. */
-struct recovery_fork recovery_find_fork(const struct model_node *node)
+struct recovery_branch recovery_find_branch(const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;
     const struct model_last_seen *seen = &node->last_seen;
@@ -189,8 +189,8 @@ struct recovery_fork recovery_find_fork(const struct model_node *node)
                         seen->offset > 1 && strcmp(seen->run_id, node->run_id) == 0 &&
                         strcmp(seen->replid, own->replid) != 0;
     if (was_promoted && own->second_offset <= 0 && own->replicated_bytes == 0)
-        return (struct recovery_fork){ seen->replid, seen->offset + 1 };
-    return (struct recovery_fork){ own->replid2, own->second_offset };
+        return (struct recovery_branch){ seen->replid, seen->offset + 1 };
+    return (struct recovery_branch){ own->replid2, own->second_offset };
 }
 
 /* If the process that was seen never saved, the RDB file has that process's master_replid2. PINGs
@@ -198,11 +198,11 @@ struct recovery_fork recovery_find_fork(const struct model_node *node)
 int64_t recovery_count_rolled_back(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    struct recovery_fork fork = recovery_find_fork(node);
-    if (fork.offset <= 0 || seen->unsaved_changes <= 0 ||
-        (strcmp(fork.replid, seen->replid) != 0 && strcmp(fork.replid, seen->replid2) != 0))
+    struct recovery_branch branch = recovery_find_branch(node);
+    if (branch.offset <= 0 || seen->unsaved_changes <= 0 ||
+        (strcmp(branch.replid, seen->replid) != 0 && strcmp(branch.replid, seen->replid2) != 0))
         return 0;
-    int64_t bytes = seen->offset + 1 - fork.offset;
+    int64_t bytes = seen->offset + 1 - branch.offset;
     return bytes > 0 && !recovery_may_be_pings(bytes) ? bytes : 0;
 }
 

@@ -110,11 +110,11 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
 bool recovery_was_incomplete(
     const struct model_last_seen *primary, const struct model_last_seen *replica);
 /* Where a primary has left its previous replication history. */
-struct recovery_fork {
+struct recovery_branch {
     const char *replid; /* master_replid2; points into the node */
     int64_t offset;     /* second_repl_offset; 0 or less: not known */
 };
-struct recovery_fork recovery_find_fork(const struct model_node *node);
+struct recovery_branch recovery_find_branch(const struct model_node *node);
 /* How many bytes of the replication stream the node lacks, because it has loaded an RDB file that
  * is older than `seen`, or was behind that when it took over. Returns 0 if that is unknown, or if
  * these bytes may contain no writes. */

@@ -364,9 +364,8 @@ struct finding_text recovery_describe_alternative(
             "don't start %s before the takeover, unless its files are newer than the RDB file that "
             "the replica has loaded; slotctl check shows how to tell, and what to do then";
     } else if (recovery->file_may_be_newer && recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format =
-            "if %s was writing a complete append-only file, or has a newer snapshot, start it "
-            "instead, as slotctl check describes. Otherwise, don't start it before the takeover";
+        format = "if %s was writing a complete append-only file, or has a newer snapshot, start it "
+                 "instead (see slotctl check). Otherwise, don't start it before the takeover";
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
@@ -599,8 +598,8 @@ static struct finding_text recovery_describe_newer_file(
             "began its last successful save after %s had %s (see their logs)",
             finding_node_name(model, recovery->replica).text,
             recovery_has_only_snapshot(model->nodes[recovery->replica])
-                ? "last saved or received an RDB file before its own crash or shutdown, and "
-                  "hasn't been started since they were last in sync"
+                ? "last saved or received an RDB file before going down, and "
+                  "hasn't been restarted since the two were last in sync"
                 : "stopped or lost its connection, and wasn't restarted in between");
     return text;
 }

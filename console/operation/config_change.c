@@ -315,8 +315,7 @@ static void config_change_on_persistence(void *context, struct client_answer *an
         text_print(change->error, sizeof change->error,
             "the value is set, but was not written to the configuration file of %s: its AOF "
             "rewrite %s, so the node could restart empty with that configuration. Repeat the "
-            "command when all nodes have "
-            "finished that rewrite (see INFO persistence)",
+            "command when all nodes have finished that rewrite (see INFO persistence)",
             change->nodes[change->next++].name, has_failed ? "has failed" : "is still running");
         config_change_go_on(change);
     }

@@ -22,7 +22,7 @@ void move_recount_run_soon(struct move_recount *recount);
 struct move_recount_source {
     struct node_id id;
     struct slot_set leaving; /* the last slots of the move */
-    /* The target has just lost these slots, so nothing explains missing keys in them. */
+    /* The target no longer owns these slots. Keys missing there are never attributed to clients. */
     struct slot_set disowned;
     bool may_evict; /* the user has accepted evictions, which also affect the earlier moves */
     const struct move_record *unsaved; /* of that move, if it has no file; otherwise NULL */

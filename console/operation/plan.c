@@ -125,3 +125,11 @@ const char *plan_measure_name(enum plan_measure measure)
     static const char *const names[] = { "slots", "keys", "bytes", "load" };
     return names[measure];
 }
+
+int plan_find_node(const struct plan *plan, const struct node_id *id)
+{
+    for (size_t i = 0; i < plan->node_count; i++)
+        if (node_id_equal(&plan->nodes[i].id, id))
+            return (int)i;
+    return PLAN_NO_NODE;
+}

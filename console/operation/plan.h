@@ -151,6 +151,8 @@ struct plan {
 void plan_free(struct plan *plan); /* leaves it zeroed */
 /* The first step of this kind, or NULL. */
 const struct plan_step *plan_find_step(const struct plan *plan, enum plan_step_kind kind);
+/* The index of the node with this ID, or PLAN_NO_NODE. */
+int plan_find_node(const struct plan *plan, const struct node_id *id);
 void plan_copy(struct plan *to, const struct plan *from);
 
 /* --- Making plans. On failure nothing is allocated, and the error says what would be right. --- */

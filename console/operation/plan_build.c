@@ -21,9 +21,9 @@
 int plan_add_node(struct plan *plan, const struct model *model, int index)
 {
     const struct model_node *from = model->nodes[index];
-    for (size_t i = 0; i < plan->node_count; i++)
-        if (node_id_equal(&plan->nodes[i].id, &from->id))
-            return (int)i;
+    int existing = plan_find_node(plan, &from->id);
+    if (existing != PLAN_NO_NODE)
+        return existing;
     MEMORY_RESERVE(plan->nodes, plan->node_capacity, plan->node_count + 1);
     struct plan_node *node = &plan->nodes[plan->node_count];
     *node =

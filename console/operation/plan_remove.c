@@ -164,7 +164,7 @@ static void plan_remove_keep_disk_copy(struct plan *plan, const struct model *mo
     if (primary != MODEL_NOBODY && primary != index && model->nodes[primary]->figures.keys > 0 &&
         guard_has_unknown_save_rules(model, primary))
         plan_note(plan,
-            "warning: slotctl can't read the save rules of %s (CONFIG GET). If it relies on "
+            "warning: slotctl can't read the save rules of %s with CONFIG GET. If it relies on "
             "snapshots, run BGSAVE there first, because %s may have the only files with its keys",
             finding_node_name(model, primary).text, finding_node_name(model, index).text);
     if (guard_find_files(model, index).state != GUARD_FILES_NONE)

@@ -94,7 +94,7 @@ static void plan_risks_note_snapshot(
                         "until then, a crash can lose these keys");
     else if (guard_has_unknown_save_rules(model, move->to))
         plan_note(plan,
-            "warning: slotctl can't read the save rules of a target (CONFIG GET). If the "
+            "warning: slotctl can't read the save rules of a target with CONFIG GET. If the "
             "target relies on snapshots, copy the source's files first, and run BGSAVE "
             "on the target afterwards");
     if (model_node_saving_at_restart(target) != MODEL_SAVES_AOF &&

@@ -217,7 +217,7 @@ static void step_report_end(struct operation *operation)
 static int step_rate_entry(const struct operation *operation, const struct model_node *node,
     const struct address *found, size_t count)
 {
-    bool planned = false, same_host = false;
+    bool same_host = false;
     if (model_node_is_lost(node) || node->heard_at == 0)
         return 0;
     for (size_t i = 0; i < count; i++) {
@@ -225,8 +225,7 @@ static int step_rate_entry(const struct operation *operation, const struct model
             return 0;
         same_host |= strcmp(found[i].ip, node->address.ip) == 0;
     }
-    for (size_t i = 0; i < operation->plan.node_count; i++)
-        planned |= node_id_equal(&operation->plan.nodes[i].id, &node->id);
+    bool planned = plan_find_node(&operation->plan, &node->id) != PLAN_NO_NODE;
     return 1 + 2 * !planned + !same_host;
 }
 

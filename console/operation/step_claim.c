@@ -116,14 +116,6 @@ static bool step_claim_has_any(const struct model_view_node *node, const struct 
     return false;
 }
 
-static bool step_claim_is_planned(const struct operation *operation, const struct node_id *id)
-{
-    for (size_t i = 0; i < operation->plan.node_count; i++)
-        if (node_id_equal(&operation->plan.nodes[i].id, id))
-            return true;
-    return false;
-}
-
 /* Whether this line of the future owner's view shows an owner that the plan doesn't have, and that
  * has come back: it may have been down when the plan was made. */
 static bool step_claim_is_back(
@@ -131,7 +123,7 @@ static bool step_claim_is_back(
 {
     const struct model_view_node *node = view->lines[line].node;
     return line != view->self && !(node->flags & (NODE_FAIL | NODE_PFAIL)) &&
-           !step_claim_is_planned(operation, &node->id);
+           plan_find_node(&operation->plan, &node->id) == PLAN_NO_NODE;
 }
 
 static bool step_claim_is_lost(const struct operation *operation, int node)
@@ -193,7 +185,7 @@ static void step_claim_look_for_returned(struct operation *operation)
     for (size_t i = 0; model != NULL && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->contact != MODEL_ANSWERED || !node->has_view ||
-            step_claim_is_planned(operation, &node->id) ||
+            plan_find_node(&operation->plan, &node->id) != PLAN_NO_NODE ||
             !step_claim_has_any(model_view_own(&node->view), step_current(operation)->slots))
             continue;
         operation->agreed = false;

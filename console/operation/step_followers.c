@@ -173,7 +173,7 @@ static void step_followers_add(struct operation *operation, int index, const str
     followers->nodes[followers->count++] = follower;
 }
 
-/* A replica that has joined the cluster during the moves starts with the data of no shard. */
+/* A replica that has joined the cluster during the moves is assumed to have no data yet. */
 static void step_followers_update_all(struct operation *operation)
 {
     const struct model *model = operation->options.model;

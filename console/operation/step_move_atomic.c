@@ -572,9 +572,9 @@ void step_atomic_begin_batch(struct operation *operation)
     int64_t keys = 0;
     /* A batch that empties the source can't be compared or saved first, so it has one slot. */
     unsigned left = slot_set_count(&move->left);
-    bool may_empty =
+    bool moves_last_alone =
         step_move_empties_source(operation) || step_move_save_applies_to_any(operation);
-    unsigned most = left > 1 && may_empty ? left - 1 : left;
+    unsigned most = left > 1 && moves_last_alone ? left - 1 : left;
     for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < MIN(atomic->size, most);
          slot++) {
         if (!slot_set_has(&move->left, slot) || slot_set_has(&move->with_streams, slot))

@@ -154,13 +154,11 @@ static void step_move_save_check_new_primaries(struct operation *operation)
 {
     const struct model *model = operation->options.model;
     for (int i = 0; i < (int)model->node_count; i++) {
-        bool is_new = model->nodes[i]->slot_count > 0 && guard_relies_on_snapshots(model, i);
-        for (size_t n = 0; is_new && n < operation->plan.node_count; n++)
-            is_new = !node_id_equal(&operation->plan.nodes[n].id, &model->nodes[i]->id);
-        if (is_new)
+        if (model->nodes[i]->slot_count > 0 && guard_relies_on_snapshots(model, i) &&
+            plan_find_node(&operation->plan, &model->nodes[i]->id) == PLAN_NO_NODE)
             step_move_save_fail(operation, operation->move->source,
                 finding_node_name(model, i).text,
-                "it has become a primary during the move, and will save when you continue");
+                "it became a primary during the move. Resuming the move runs BGSAVE on it");
     }
 }
 
