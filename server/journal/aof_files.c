@@ -6,6 +6,7 @@
 #include "common/path.h"
 #include "common/slot.h"
 #include "server/sys/clock.h"
+#include "server/sys/log.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -425,10 +426,28 @@ static const struct aof_part *aof_files_find_skipped(const struct aof_files *fil
     return NULL;
 }
 
+static const struct aof_part *aof_files_find_later_base(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest)
+{
+    const struct aof_file *base = aof_manifest_base(manifest);
+    const struct aof_part *part =
+        aof_files_find_later(files, listing, manifest, base, ".base.rdb", EMPTY_RDB_LEN);
+    return part != NULL
+               ? part
+               : aof_files_find_later(files, listing, manifest, base, ".base.aof", EMPTY_RDB_LEN);
+}
+
+static const struct aof_part *aof_files_find_later_increment(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest)
+{
+    return aof_files_find_later(
+        files, listing, manifest, aof_manifest_last_increment(manifest), ".incr.aof", SELECT_MAX);
+}
+
 /* A manifest that has lost a line is still valid, but the file of that line would not be loaded,
  * and would be replaced by a new one of the same name. A later base is what a rewrite leaves if it
- * is killed just before it writes the manifest. A first rewrite leaves an increment with it, and no
- * client was told that those writes are saved. */
+ * is killed just before it writes the manifest. A first rewrite leaves an increment with it; see
+ * aof_files_keep_unlisted. */
 static const struct aof_part *aof_files_find_omitted(const struct aof_files *files,
     const struct aof_listing *listing, const struct aof_manifest *manifest)
 {
@@ -436,12 +455,9 @@ static const struct aof_part *aof_files_find_omitted(const struct aof_files *fil
     const struct aof_part *part = aof_files_find_unlisted(listing, manifest, files->filename);
     if (base == NULL && part != NULL && part->size > 0)
         return part;
-    part = aof_files_find_later(files, listing, manifest, base, ".base.rdb", EMPTY_RDB_LEN);
+    part = aof_files_find_later_base(files, listing, manifest);
     if (part == NULL)
-        part = aof_files_find_later(files, listing, manifest, base, ".base.aof", EMPTY_RDB_LEN);
-    if (part == NULL)
-        part = aof_files_find_later(files, listing, manifest, aof_manifest_last_increment(manifest),
-            ".incr.aof", SELECT_MAX);
+        part = aof_files_find_later_increment(files, listing, manifest);
     else if (base != NULL)
         part = NULL;
     return part != NULL ? part : aof_files_find_skipped(files, listing, manifest);
@@ -583,6 +599,37 @@ bool aof_files_keep_unread(
     close(files->fd);
     files->fd = -1;
     return true;
+}
+
+/* The base comes last, because an unlisted increment without one prevents the next start. */
+bool aof_files_keep_unlisted(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+{
+    struct aof_listing listing;
+    if (!aof_files_list(files, &listing, error))
+        return false;
+    long long now = clock_unix_ms();
+    const struct aof_part *part = aof_files_find_later_increment(files, &listing, manifest);
+    while (part != NULL) {
+        char kept[AOF_NAME_MAX + 1];
+        snprintf(kept, sizeof kept, "%.225s.unlisted-%lld", part->name, now);
+        if (renameat(files->fd, part->name, files->fd, kept) != 0) {
+            aof_files_error(files, part->name, "cannot rename this unlisted file", error);
+            break;
+        }
+        log_write(LOG_WARNING,
+            "%s/%s contains data, but was not loaded, because the manifest does not list it. "
+            "Either "
+            "an AOF rewrite was interrupted or the manifest is damaged, so recent writes may be "
+            "missing. The file was renamed to %s",
+            files->dirname, part->name, kept);
+        listing.parts[part - listing.parts].size = 0; /* so that it isn't found again */
+        part = aof_files_find_later_increment(files, &listing, manifest);
+        if (part == NULL)
+            part = aof_files_find_later_base(files, &listing, manifest);
+    }
+    free(listing.parts);
+    return part == NULL;
 }
 
 /* Creates or replaces a file with these bytes, on disk when it returns. errno tells of a

@@ -570,6 +570,8 @@ static bool aof_load_directory(struct aof *aof, const struct aof_loader *loader,
     if (is_old ? !aof_load_old_file(aof, loader, result, error)
                : !aof_load_all_files(aof, &aof->files, &aof->manifest, loader, result, error))
         return false;
+    if (!aof_files_keep_unlisted(&aof->files, &aof->manifest, error))
+        return false;
     aof_rewrite_collect_history(aof);
     aof_files_delete_temporary(&aof->files);
     return true;

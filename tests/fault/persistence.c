@@ -468,6 +468,27 @@ Test(persistence, base_from_an_old_server_is_protected_like_any_other, VARIANT_T
     cr_expect(node_log_has(node, "appenddirname appendonlydir.replaced-"), "%s", node_log(node));
 }
 
+Test(persistence, unlisted_increment_beside_a_leftover_base_is_kept, CASE_TEST)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server overwrites the file");
+    static const char write[] = "*3\r\n$3\r\nSET\r\n$8\r\nunlisted\r\n$5\r\nvalue\r\n";
+    struct node *node = node_start("appendonly yes\n");
+    write_keys(node, 0, 10);
+    node_expect(node, "OK", "SAVE");
+    node_stop(node);
+    const char *folder = node_path(node, "appendonlydir");
+    cr_assert_eq(
+        rename(node_path(node, "dump.rdb"), scratch_printf("%s/appendonly.aof.2.base.rdb", folder)),
+        0);
+    file_write_text(scratch_printf("%s/appendonly.aof.2.incr.aof", folder), write);
+    node_restart(node);
+    node_expect(node, "*", "BGREWRITEAOF");
+    node_wait_aof_rewrite(node);
+    cr_expect(node_log_has(node, "renamed to appendonly.aof.2.base.rdb.unlisted-"));
+    cr_expect_eq(shell_run(20000, NULL, "grep -q unlisted %s/*.incr.aof.unlisted-*", folder), 0);
+}
+
 Test(persistence, manifest_that_has_lost_a_line_is_refused)
 {
     if (!server_is_slotd())
