@@ -53,6 +53,11 @@ static void cluster_hooks_set_state(bool ok, bool is_primary)
         executor_retry_all();
 }
 
+static void cluster_hooks_await_replica(bool awaits)
+{
+    condition_set(CONDITION_AWAITS_REPLICA, awaits);
+}
+
 /* ---- Deleting the keys of slots that another node owns now ---- */
 
 struct hooks_deletion {
@@ -155,6 +160,7 @@ static const struct cluster_hooks cluster_hooks_table = {
     .primary_connected = replication_check_connection,
     .is_replica = cluster_hooks_is_replica,
     .state = cluster_hooks_set_state,
+    .awaits_replica = cluster_hooks_await_replica,
     .lease = write_lease_set,
     .delete_keys = cluster_hooks_delete_keys,
     .slots_outdated = cluster_hooks_slots_outdated,

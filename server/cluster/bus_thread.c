@@ -187,6 +187,8 @@ static void bus_thread_publish_view(void)
     bus_thread.slots_outdated = bus_thread.slots_outdated || !has_role;
     if (changed && was_down)
         bus_thread_set_slots(view, false);
+    if (cluster_is_primary(bus_thread.cluster)) /* a replaced primary keeps refusing writes */
+        bus_thread.hooks->awaits_replica(cluster_awaits_replica(bus_thread.cluster));
     bus_thread_report_state();
     /* Has to come before the view: no script may begin in a slot whose field is outdated, and no
      * client may get what a script of a replaced primary has written. */

@@ -251,6 +251,11 @@ bool cluster_is_primary(const struct cluster *cluster)
     return node_is_primary(cluster->myself);
 }
 
+bool cluster_awaits_replica(const struct cluster *cluster)
+{
+    return cluster->health.refuses_writes;
+}
+
 bool cluster_is_ok(const struct cluster *cluster)
 {
     return cluster->health.ok;

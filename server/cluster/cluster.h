@@ -218,6 +218,8 @@ bool cluster_next_effect(struct cluster *cluster, struct cluster_effect *effect)
 const struct node_id *cluster_my_id(const struct cluster *cluster);
 bool cluster_is_primary(const struct cluster *cluster);
 bool cluster_is_ok(const struct cluster *cluster);
+/* Whether this restarted primary may be about to be replaced by a replica with more data. */
+bool cluster_awaits_replica(const struct cluster *cluster);
 /* Until when (`now` of the inputs) this node may take writes of clients: see lease.c. INT64_MAX: no
  * limit, or it has no slots. */
 int64_t cluster_lease_end(const struct cluster *cluster);

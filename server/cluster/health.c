@@ -46,6 +46,8 @@ void health_start(struct cluster *cluster)
         replicas += cluster->nodes.items[i]->primary == cluster->myself;
     cluster->health.sync_delay_end = replicas > 1 ? cluster->now + DELAY : 0;
     health_update_sync_delay(cluster);
+    cluster->health.refuses_writes = node_votes(cluster->myself) && health_awaits_replica(cluster);
+    cluster->revision++;
 }
 
 void health_note_successor(struct cluster *cluster)
@@ -210,6 +212,11 @@ void health_check(struct cluster *cluster)
     struct health *health = &cluster->health;
     cluster->check_health = false;
     health_update_sync_delay(cluster);
+    if (health->refuses_writes &&
+        !(node_votes(cluster->myself) && health_awaits_replica(cluster))) {
+        health->refuses_writes = false;
+        cluster->revision++;
+    }
     unsigned reachable = health_count_primaries(cluster);
     bool has_majority = reachable >= health_get_majority(cluster);
     /* Without any primary with slots this node cannot have been cut off from them. */

@@ -45,6 +45,8 @@ const char *admission_refusal_under(
         return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
     if (conditions & CONDITION_LOADING && !(flags & CMD_LOADING))
         return "LOADING Redis is loading the dataset in memory";
+    if (conditions & CONDITION_AWAITS_REPLICA && flags & CMD_WRITE && !replica)
+        return "CLUSTERDOWN The primary has just restarted, and is waiting for its replicas";
     return NULL;
 }
 

@@ -24,6 +24,8 @@ enum condition {
     CONDITION_NO_LEASE = 1 << 12,     /* writes wait: see write_lease.h */
     /* a long script keeps the serving state of some slots outdated: see slot_serving.h */
     CONDITION_SLOTS_OUTDATED = 1 << 13,
+    /* a replica may be about to replace this restarted primary, and undo its writes */
+    CONDITION_AWAITS_REPLICA = 1 << 14,
 };
 
 extern _Atomic uint32_t condition_bits; /* read it through condition_all */

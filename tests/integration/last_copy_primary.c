@@ -40,6 +40,24 @@ Test(last_copy_primary, primary_without_its_data_is_replaced)
     restart_empty_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
+Test(last_copy_primary, restarted_primary_acknowledges_no_flush_that_a_takeover_undoes, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "{06S}", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_info_number(primary, "loading") == 0);
+    const char *flushes[] = { "FLUSHALL", "EVAL return(redis.call('FLUSHALL')) 0" };
+    for (int i = 0; i < 2; i++) {
+        const char *reply = node_try(primary, flushes[i]);
+        cr_expect(reply == NULL || reply[0] == '-', "%s: %s", flushes[i], reply);
+    }
+    wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
+}
+
 /* Node 2 is a primary without slots, and node 3 is its replica. */
 static struct cluster *start_with_new_shard(void)
 {
@@ -254,7 +272,7 @@ Test(last_copy_primary, primary_without_its_data_is_replaced_although_the_majori
         node_kill(cluster->nodes[i]);
     node_restart(primary);
     wait_until(20000, node_log_has(replica, "Starting a failover election"));
-    node_expect(primary, "lib", "FUNCTION LOAD %s",
+    node_expect(primary, "-CLUSTERDOWN*", "FUNCTION LOAD %s",
         "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
     cr_expect_eq(node_info_number(primary, "changes_since_load"), 0);
     assert_for(9500, !node_has_role(replica, "master"));

@@ -561,7 +561,7 @@ Test(last_copy_replica, flush_just_after_a_complete_load_is_not_undone, LONG_TES
     node_restart(primary);
     /* A primary that may have been replaced closes the connection instead of replying. */
     wait_until(20000, (node_try(primary, "FLUSHALL"),
-                          node_info_number(primary, "rdb_changes_since_last_save") > 0));
+                          node_calls(primary, "flushall") > 0));
     node_resume(replica);
     wait_until(20000, count_copies(replica) == 1 || node_has_role(replica, "master"));
     cr_expect(node_has_role(replica, "slave"));
@@ -569,16 +569,15 @@ Test(last_copy_replica, flush_just_after_a_complete_load_is_not_undone, LONG_TES
 
 Test(last_copy_replica, library_that_is_loaded_before_a_primary_serves_is_no_write, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
-    struct node *primary = cluster->nodes[0];
-    node_pause(cluster->nodes[1]);
+    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
+    struct node *primary = cluster->nodes[1], *other = cluster->nodes[0];
+    node_pause(other); /* the primary can't serve without it */
     node_kill(primary);
     node_restart(primary);
     static const char code[] = "#!lua name=l\nredis.register_function('f', function() end)";
     wait_until(20000, (node_try(primary, "FUNCTION LOAD %s", code),
                           node_info_is(primary, "number_of_libraries", "1")));
-    if (node_info_number(primary, "loaded_ms_ago") > 1000)
-        cr_skip_test("the machine is too busy to load a library before the primary serves");
+    node_resume(other);
     wait_until(20000, strcmp(node_text(primary, "EXISTS key"), "0") == 0);
     node_try(primary, "SET key 1");
     wait_until(20000, node_info_is(primary, "changes_since_load", "1"));
