@@ -6,6 +6,7 @@
 #include "console/model/format.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 
 enum {
     FIX_ACCEPT_LOSS,
@@ -206,17 +207,33 @@ static bool fix_leave(struct fix *fix, const struct finding *finding, const char
     return true;
 }
 
-/* Writes the arguments that accept the loss of the finding's slots. A long list is replaced by
- * "all" if that can't apply to another finding. */
-static void fix_write_lossy(
-    const struct fix *fix, const struct finding *finding, struct buffer *out)
+/* The slots in which the plan may lose keys. A Valkey replica that takes over also deletes its keys
+ * in the slots of other shards. */
+static struct slot_set fix_find_lossy_slots(
+    const struct fix *fix, const struct finding *finding, const struct plan *plan)
+{
+    struct slot_set slots = { { 0 } };
+    int64_t strays = plan->kind == PLAN_FAILOVER ? plan->steps[0].strays : 0;
+    if (strays == RECOVERY_STRAYS_UNKNOWN)
+        slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
+    else if (strays > 0)
+        slots = recovery_find_stray_slots(
+            fix->cli->model, model_find_id(fix->cli->model, &finding->repair_node));
+    slot_set_add_all(&slots, finding->slots);
+    return slots;
+}
+
+/* Writes the arguments that accept the loss of these slots. A long list is replaced by "all" if
+ * that can't apply to another finding. */
+static void fix_write_lossy(const struct fix *fix, const struct finding *finding,
+    const struct slot_set *slots, struct buffer *out)
 {
     enum { LIST_MAX = 200 };
     const struct findings *findings = &fix->cli->model->findings;
     size_t start = out->len, of_kind = 0;
     for (size_t i = 0; i < findings->total; i++)
         of_kind += findings->items[i]->row == finding->row;
-    format_ranges(finding->slots, 0, out);
+    format_ranges(slots, 0, out);
     if (out->len - start > LIST_MAX && of_kind == 1) {
         out->len = start;
         buffer_printf(out, "all %s", finding->row->name);
@@ -234,8 +251,10 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
         return fix_leave(fix, finding, why);
     struct buffer text = { 0 };
     buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
-    fix_write_lossy(fix, finding, &text);
-    buffer_append_text(&text, fix_exceeds_range(fix, finding) ? ", without --range" : "");
+    struct slot_set slots = fix_find_lossy_slots(fix, finding, &plan);
+    fix_write_lossy(fix, finding, &slots, &text);
+    if (!slot_set_is_empty(&fix->range) && !slot_set_is_subset(&slots, &fix->range))
+        buffer_append_text(&text, ", without --range");
     if (plan.kind == PLAN_FAILOVER) /* `why` names only the first risk */
         buffer_printf(&text, "\n  warning: %s", plan_losses(&plan));
     plan_free(&plan);
@@ -281,6 +300,14 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
         &fix->merged };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
+    if (plan.kind == PLAN_FAILOVER && plan.steps[0].strays > 0) {
+        struct slot_set slots = fix_find_lossy_slots(fix, finding, &plan);
+        if (!slot_set_is_subset(&slots, &fix->lossy)) {
+            plan_free(&plan);
+            return fix_leave_unplanned(fix, finding,
+                "the new primary would also delete keys in slots that you haven't named");
+        }
+    }
     if (fix_must_be_named(fix, &plan)) {
         plan_free(&plan);
         return fix_leave(fix, finding,

@@ -339,17 +339,25 @@ static enum recovery_copy recovery_copy_of(
     return figures->keys > 0 ? RECOVERY_OLD_COPY : RECOVERY_NO_COPY;
 }
 
-int64_t recovery_count_strays(const struct model *model, int replica)
+struct slot_set recovery_find_stray_slots(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
+    struct slot_set deleted = { { 0 } };
     if (node->stray_count == 0 || !model_node_deletes_strays_if_promoted(node))
-        return 0;
-    struct slot_set kept = model_view_slots(&node->view, &node->primary), deleted = { { 0 } };
+        return deleted;
+    struct slot_set kept = model_view_slots(&node->view, &node->primary);
     for (size_t i = 0; i < node->view.move_count; i++)
         slot_set_add(&kept, node->view.moves[i].slot);
-    slot_set_add_range(&deleted, 0, SLOT_COUNT - 1);
-    slot_set_subtract(&deleted, &kept);
-    return model_node_count_strays(node, &deleted);
+    for (size_t i = 0; i < node->stray_count; i++)
+        if (node->strays[i].keys > 0 && !slot_set_has(&kept, node->strays[i].slot))
+            slot_set_add(&deleted, node->strays[i].slot);
+    return deleted;
+}
+
+int64_t recovery_count_strays(const struct model *model, int replica)
+{
+    struct slot_set deleted = recovery_find_stray_slots(model, replica);
+    return model_node_count_strays(model->nodes[replica], &deleted);
 }
 
 /* --- what to do --- */

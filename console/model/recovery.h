@@ -93,6 +93,8 @@ int recovery_find_successor(const struct model *model, int primary);
 /* How many keys the replica would delete in a takeover, because they are in slots that it knows
  * neither as its primary's nor as open; as last counted (key_count.h). */
 int64_t recovery_count_strays(const struct model *model, int replica);
+/* The slots of these keys. */
+struct slot_set recovery_find_stray_slots(const struct model *model, int replica);
 /* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
 struct model_last_seen recovery_last_known(const struct model_node *node);
 /* Whether a node that doesn't answer runs this program, such as "redis". One that was never

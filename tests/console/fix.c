@@ -237,6 +237,10 @@ Test(console_fix, valkey_takes_over_with_keys_left_behind_only_if_the_loss_is_ac
     wait_until(60000, slotctl("-p %d check", port) == 1 && slotctl_printed(loss));
     cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed(loss), "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d fix --yes --accept-loss 0-5461", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(",15495\n"), "%s", slotctl_output);
+    slotctl("-p %d fix --dry-run --accept-loss 0-5461,15495", port);
+    cr_expect_not(slotctl_printed("to proceed anyway"), "%s", slotctl_output);
     const char *failover = scratch_printf("-p %d failover %d --force", port, node_port(replica));
     cr_expect_eq(slotctl("%s --dry-run", failover), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed(loss), "%s", slotctl_output);
