@@ -26,9 +26,10 @@ static void findings_add_full(
 {
     struct finding *finding = finding_add(findings, row, model, node, "%s rejects clients: %s",
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
-    finding_advise(
-        finding, "close some client connections: slotctl can't connect to raise maxclients. If a "
-                 "dashboard is still connected, you can repair this problem there");
+    finding_advise(finding,
+        "close some client connections: slotctl can't connect to raise maxclients. If a "
+        "dashboard is still connected, select this problem there and press Enter; "
+        ":fix needs a new connection");
     recovery_backup_advise_first(finding, model, node);
     findings_mark_rejecting(finding);
 }
