@@ -225,6 +225,16 @@ static void cli_plan_unwatch_signals(struct event *signals[PLAN_SIGNALS])
         event_free(signals[i]);
 }
 
+void cli_plan_warn_of_unsaved(struct cli *cli)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count && model->open == 0; i++)
+        if (model->nodes[i]->unsaved_move.keys > 0)
+            cli_announce(cli,
+                "warning: %s may not have saved the keys that it has received; see slotctl check",
+                finding_node_name(model, i).text);
+}
+
 /* Compares the keys of moves that haven't done so themselves, and returns the exit code. It also
  * saves the new owners: a later run compares a shard's keys only if it has seen it with its slots. */
 static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int code)
@@ -245,6 +255,7 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
     move_recount_run(model);
     if (model->has_uncounted_move)
         cli_announce(cli, "some of the moved keys can't be counted yet; run slotctl check later");
+    cli_plan_warn_of_unsaved(cli);
     if (model->move_loss[0] == '\0' || strcmp(model->move_loss, known) == 0 ||
         strstr(cli->error, model->move_loss) != NULL)
         return code;

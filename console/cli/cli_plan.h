@@ -13,6 +13,9 @@ int cli_plan_run(struct cli *cli, struct plan *plan);
  * Returns the exit code. */
 int cli_plan_check_emptied(struct cli *cli, const json_t *about);
 
+/* Names the targets of earlier moves that have taken no snapshot, as of the last move_recount_run. */
+void cli_plan_warn_of_unsaved(struct cli *cli);
+
 /* Asks for confirmation at the terminal, unless --yes was given. Returns false and stores the error
  * if the answer is not yes, or if the cluster has changed meanwhile (baseline.h). */
 bool cli_plan_confirm(struct cli *cli, const char *question);

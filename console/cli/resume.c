@@ -11,7 +11,6 @@
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
-#include "console/model/guard.h"
 #include "console/model/open_slots.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/move_recount.h"
@@ -257,23 +256,6 @@ static int resume_check_strays(struct cli *cli, const struct operation_entry *en
     return CLI_DONE;
 }
 
-/* A target that already has all its slots isn't part of the new plan, so it won't save. */
-static void resume_warn_of_unsaved(struct cli *cli, const struct operation_entry *entry)
-{
-    const struct model *model = cli->model;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        struct slot_set arriving = { { 0 } };
-        if (!guard_relies_on_snapshots(model, i) || model->nodes[i]->figures.unsaved_changes <= 0)
-            continue;
-        operation_about_add_arriving(entry->about, model, i, &arriving);
-        if (!slot_set_is_empty(&arriving) && slot_set_is_subset(&arriving, &model->nodes[i]->slots))
-            cli_announce(cli,
-                "warning: %s may not have saved the keys that it has received. Unless slotctl "
-                "check reports lost keys, run BGSAVE there so that the moved keys survive a crash",
-                finding_node_name(model, i).text);
-    }
-}
-
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -318,8 +300,6 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     }
     if (back)
         operation_file_reverse(file);
-    else
-        resume_warn_of_unsaved(cli, entry);
     struct operation_file *outer = cli->file;
     cli->file = file;
     cli->may_have_lost_keys = cli->move_failed = false;
@@ -430,6 +410,7 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
         move_recount_run(model);
         if (model->move_loss[0] != '\0')
             cli_announce(cli, "warning: %s; see slotctl check", model->move_loss);
+        cli_plan_warn_of_unsaved(cli);
         interrupted_forget_undone(model);
         interrupted_read(model, &entries);
     }

@@ -5,11 +5,13 @@
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/lost_keys.h"
 #include "console/model/model.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include <string.h>
+#include <sys/param.h>
 
 enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */
 
@@ -510,6 +512,30 @@ static void findings_find_no_snapshot(
     }
 }
 
+/* While slots are open or migrating, the move or its repair has yet to take the snapshot. */
+static void findings_find_unsaved_moves(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct format keys;
+    struct error refusal;
+    for (int i = 0; i < (int)model->node_count && model->open == 0; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!finding_has_figures(node) || model_node_is_migrating(node) ||
+            !guard_is_move_unsaved(model, i, &node->unsaved_move) || findings_has_holder(model, i))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s could lose up to %s in a crash: it has saved no RDB snapshot since they were moved "
+            "there",
+            finding_node_name(model, i).text,
+            format_keys(&keys, MIN(node->unsaved_move.keys, node->figures.keys)));
+        finding->once = true; /* never "resolved": it also ends if the keys are lost */
+        if (guard_check_extra_save(model, i, &refusal))
+            finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
+        else
+            finding_advise(finding, "%s", refusal.text);
+    }
+}
+
 static bool findings_have_same(
     const struct model_node *a, const struct model_node *b, enum setting setting)
 {
@@ -567,6 +593,8 @@ const struct finding_row findings_of_data[] = {
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
     { "no-snapshot", FINDING_NOTE, 0, findings_find_no_snapshot,
+        "nothing, unless this primary stops without saving", FINDING_AT_NODE },
+    { "move-unsaved", FINDING_WARNING, 0, findings_find_unsaved_moves,
         "nothing, unless this primary stops without saving", FINDING_AT_NODE },
     { "state-damaged", FINDING_WARNING, 0, findings_find_damaged_state,
         "nothing, unless keys were lost", FINDING_IN_KEYS },

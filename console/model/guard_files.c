@@ -2,6 +2,8 @@
  * that moment, a single crash loses every key. */
 #include "console/model/guard.h"
 
+#include <string.h>
+
 bool guard_has_same_keys(const struct model *model, int replica, int other)
 {
     int primary = guard_primary_of(model, replica);
@@ -51,6 +53,17 @@ bool guard_check_files(const struct model *model, int replica, struct error *err
 bool guard_relies_on_snapshots(const struct model *model, int index)
 {
     return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
+}
+
+/* The times are in seconds and from two clocks, so only the count of saves decides close cases. */
+bool guard_is_move_unsaved(const struct model *model, int index, const struct model_move *move)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_figures *figures = &node->figures;
+    return move->keys > 0 && !node->replica && strcmp(node->run_id, move->run_id) == 0 &&
+           guard_relies_on_snapshots(model, index) && figures->unsaved_changes > 0 &&
+           ((figures->saves >= 0 && figures->saves == move->saves) ||
+               figures->saved_at - node->clock_ahead / 1000 + 1 < move->moved_at);
 }
 
 bool guard_has_unknown_save_rules(const struct model *model, int index)

@@ -223,6 +223,14 @@ struct model_last_seen {
     enum model_saving saving;
 };
 
+/* Keys that a slot move has brought to a node, see guard_is_move_unsaved. */
+struct model_move {
+    int64_t keys;     /* 0: there is no such move */
+    int64_t moved_at; /* seconds since 1970 when its last slot began to move, by our clock */
+    int64_t saves;    /* as in model_figures, when the move began */
+    char run_id[41];  /* of the node at that time */
+};
+
 struct model_node {
     struct node_id id;        /* empty: a seed that hasn't answered yet */
     size_t place;             /* in model->by_id */
@@ -323,6 +331,7 @@ struct model_node {
     /* Redis imports the slots of others in which it has loaded keys. True if, at the last count, the
      * node had loaded an RDB file and had received no key from MIGRATE since its start. */
     bool imported_keys_are_from_rdb;
+    struct model_move unsaved_move; /* set by console/operation/move_unsaved.h */
     struct model_load load;
     char refusal[160];  /* why the primary of this replica refuses it, see refusals.h */
     int64_t changed_at; /* client_now() when a console last announced a change to the node */

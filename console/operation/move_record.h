@@ -27,6 +27,7 @@ struct move_status {
     int32_t is_compared;
     int32_t unmoved;    /* slots that the source still had then */
     int64_t refused_at; /* when it first stopped a move, because it couldn't be counted; Unix ms */
+    int64_t is_settled; /* it needs no further comparison, and is kept only for move_unsaved.h */
 };
 
 /* This is also the format of the file, which never leaves the machine. */
@@ -37,7 +38,8 @@ struct move_record {
     char names[MOVE_ENDS][64];
     uint8_t is_disowned; /* as in move_shortfall, unless the slots have moved to a third node */
     struct move_stats before[MOVE_ENDS];
-    uint64_t source_epoch; /* its config epoch when the move began */
+    uint64_t source_epoch;          /* its config epoch when the move began */
+    int64_t moved_at, target_saves; /* as in struct model_move */
     struct move_status status;
     uint32_t keys[SLOT_COUNT]; /* that the source had; 0 if the slot hasn't begun to move */
 };

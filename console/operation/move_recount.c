@@ -21,6 +21,7 @@
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/move_record.h"
+#include "console/operation/move_unsaved.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/state_file.h"
 #include <event2/event.h>
@@ -96,6 +97,15 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
     move_record_close(recount->file, is_settled);
     recount->file = NULL;
     move_recount_later(recount, 0, move_recount_open_next);
+}
+
+/* move_unsaved_update deletes a settled record. */
+static void move_recount_close_complete(struct move_recount *recount, bool is_settled)
+{
+    struct move_status status = recount->record.status;
+    status.is_settled = is_settled;
+    move_record_save_status(recount->file, &recount->record, status);
+    move_recount_close(recount, false);
 }
 
 /* A dismissal counts only if the record had stopped a move by then, and wasn't counted since. */
@@ -246,7 +256,7 @@ static void move_recount_end_complete(struct move_recount *recount)
         }
     }
     move_record_save_status(recount->file, &recount->record, status);
-    move_recount_close(recount, !any_open && move_recount_is_settled(recount));
+    move_recount_close_complete(recount, !any_open && move_recount_is_settled(recount));
 }
 
 /* --- what the model says --- */
@@ -537,6 +547,7 @@ static void move_recount_end_pass(struct move_recount *recount)
         return;
     }
     model->has_uncounted_move = recount->postponed > 0;
+    move_unsaved_update(model);
     move_recount_later(
         recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
 }
@@ -571,7 +582,8 @@ static bool move_recount_read_next(struct move_recount *recount)
     bool has_source = move_recount_has_source(recount);
     while ((recount->file = move_record_open_next(
                 recount->model, has_source, recount->cursor, &recount->record)) != NULL) {
-        if (!has_source || move_recount_is_of_source(recount))
+        if (!recount->record.status.is_settled &&
+            (!has_source || move_recount_is_of_source(recount)))
             return true;
         move_record_close(recount->file, false);
     }
@@ -586,7 +598,7 @@ static void move_recount_open_next(struct move_recount *recount)
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
     else if (!move_recount_has_source(recount) && move_recount_is_up_to_date(recount))
-        move_recount_close(recount, move_recount_is_settled(recount));
+        move_recount_close_complete(recount, move_recount_is_settled(recount));
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

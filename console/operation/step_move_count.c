@@ -8,6 +8,7 @@
  * move that has failed or was cancelled reports them as well, if its target still answers. */
 #include "common/memory.h"
 #include "common/text.h"
+#include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -44,6 +45,11 @@ static void step_count_save(struct operation *operation, unsigned slot, uint32_t
     count->has_keys = true;
     count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);
+    int64_t now = client_wall_clock() / 1000;
+    if (now != count->record.moved_at) {
+        count->record.moved_at = now;
+        move_record_save_header(count->file, &count->record);
+    }
 }
 
 /* The answer to COUNTKEYSINSLOT, or to SLOT-STATS: [[slot, ["key-count", keys, ...]]]. Returns -1
@@ -262,6 +268,8 @@ void step_count_begin(struct operation *operation)
     }
     const struct model_node *source = step_node_in_model(operation, operation->move->source);
     record->source_epoch = source != NULL ? source->config_epoch : 0;
+    const struct model_node *target = step_node_in_model(operation, operation->move->target);
+    record->target_saves = target != NULL ? target->figures.saves : -1;
     record->may_evict = plan_accepts_eviction(&operation->plan);
     step_count_ask_info(operation, false);
 }

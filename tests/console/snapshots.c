@@ -64,6 +64,26 @@ Test(console_snapshots, a_primary_is_not_emptied_until_its_target_has_saved, CAS
     expect_keys_after_crash(target, 100);
 }
 
+/* The save is denied, which leaves the same state as a slotctl that is killed before it. */
+static void a_target_without_a_snapshot_is_reported(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    struct node *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(target));
+    cluster_fill(cluster, "{06S}", 10);
+    node_expect(target, "OK", "ACL SETUSER default -bgsave");
+    cr_assert_eq(reshard(target, "0"), 0, "%s", slotctl_output);
+    node_expect(target, "OK", "ACL SETUSER default +bgsave");
+    for (int run = 0; run < 2; run++)
+        cr_expect(slotctl_finds(options, "move-unsaved", "warning", "up to 10 keys"), "%s",
+            slotctl_output);
+    cr_expect_eq(slotctl("%s --yes fix", options), 0, "%s", slotctl_output);
+    node_expect(target, "OK", "SET foo bar");
+    cr_expect_not(slotctl_finds(options, "move-unsaved", "warning", ""), "%s", slotctl_output);
+    expect_keys_after_crash(target, 10);
+}
+TEST_BOTH(console_snapshots, a_target_without_a_snapshot_is_reported, CASE_TEST)
+
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");
