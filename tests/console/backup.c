@@ -235,6 +235,24 @@ Test(console_backup, a_snapshot_that_redis_had_begun_earlier_is_not_used, CASE_T
     waitpid(pid, NULL, 0);
 }
 
+Test(console_backup, begins_anew_after_a_planned_failover, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", at_once);
+    struct node *replica = cluster->nodes[1];
+    cluster_fill(cluster, "key:", 100);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 1000000");
+    pid_t pid = slotctl_start(scratch_path("backup.out"),
+        scratch_printf("-p %d backup %s", node_port(replica), scratch_path("b")));
+    wait_until(20000, node_info_number(replica, "sync_full") > 0);
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(replica, "master"));
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 0");
+    waitpid(pid, NULL, 0);
+    const char *output = file_read(scratch_path("backup.out"), NULL);
+    cr_expect(strstr(output, "retrying") && strstr(output, "saved 100 keys"), "%s", output);
+}
+
 /* Slots that move while the copy waits for the start of a snapshot. */
 Test(console_backup, begins_anew_when_slots_move)
 {
