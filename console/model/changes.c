@@ -147,8 +147,8 @@ bool changes_check_others(struct bytes client_list, const struct address *node, 
         for (struct bytes rest = changes_read_addresses(&peer); rest.len > 0;)
             if (bytes_equal(bytes_cut(&rest, ','), bytes_of(address)))
                 return error_set(error,
-                    "another slotctl (client %.*s) is changing this node, and may restart it: try "
-                    "again when that has ended",
+                    "another slotctl (client %.*s) is changing this node: try again when that has "
+                    "ended",
                     BYTES_SHOWN(peer.address, 54));
     return true;
 }

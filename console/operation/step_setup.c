@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/changes.h"
 #include "console/model/view.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/members.h"
@@ -196,7 +197,13 @@ static void step_setup_on_clients(
 {
     struct bytes clients;
     struct other other;
+    struct error why;
     bool is_listed = error == NULL && reply_text(reply, &clients);
+    if (is_listed && operation->plan.kind == PLAN_REMOVE &&
+        !changes_check_others(clients, &operation->plan.nodes[node].announced, &why)) {
+        step_setup_fail(operation, node, why.text);
+        return;
+    }
     while (is_listed && step_others_next(&clients, &other)) {
         if (step_others_receives(&other) && step_others_is_foreign_move(&other)) {
             step_setup_fail(operation, node,

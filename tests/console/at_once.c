@@ -157,6 +157,17 @@ Test(console_at_once, redis_does_not_hand_over_during_an_atomic_migration, LONG_
         "%s", slotctl_output);
 }
 
+/* An add that is still running would introduce the node again. */
+Test(console_at_once, a_node_that_is_being_added_is_not_removed, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", "");
+    struct node *node = cluster->nodes[1];
+    node_expect(node, "OK", "CLIENT SETNAME slotctl-changes:host:1:%s", node_address(node));
+    cr_expect_eq(slotctl("-p %d --yes remove %d", cluster_first_port(cluster), node_port(node)), 1,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("is changing this node"), "%s", slotctl_output);
+}
+
 Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
