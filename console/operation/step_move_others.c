@@ -278,13 +278,13 @@ static void step_others_on_list(
         step_crossing_begin(operation);
     } else if (operation->cancelling ||
                ++move->looks >= (step_others_yields(&other) ? 2 : 1) * LOOKS) {
-        struct bytes who = other.name.len > 0 ? other.name : other.address;
+        bool is_named = other.name.len > 0;
         step_end(operation, OPERATION_FAILED,
-            "another slotctl is moving %s from %s: %.*s, connected from %.*s. Wait until it "
-            "finishes",
+            "another %s is moving %s from %s: %.*s%sconnected from %.*s. Wait until it finishes",
+            is_named ? "slotctl" : "program",
             step_others_wants(&other, step_current(operation)->slots) ? "the same slots" : "slots",
-            step_node_name(operation, node), (int)(who.len < 100 ? who.len : 100), who.data,
-            (int)other.address.len, other.address.data);
+            step_node_name(operation, node), BYTES_SHOWN(other.name, 100),
+            is_named ? ", " : "it is ", (int)other.address.len, other.address.data);
     } else {
         step_later(operation, LOOK_AGAIN_MS, step_move_look_for_others);
     }

@@ -893,7 +893,7 @@ static void expect_other_tools_are_respected(struct cluster *cluster)
     }
     wait_until(10000, strstr(node_text(source, "CLIENT LIST"), "getkeysinslot") != NULL);
     cr_expect_eq(slotctl("%s", fix), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("another slotctl is moving slots"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("another program is moving slots"), "%s", slotctl_output);
     kill(tool, SIGKILL);
     waitpid(tool, NULL, 0);
     cr_expect_eq(slotctl("%s", fix), 0, "what a dead one has left is finished: %s", slotctl_output);
