@@ -183,6 +183,11 @@ enum move_verdict move_record_judge(
         error_set(text,
             "%s has reached its maxmemory and evicted keys since the move from %s began", target,
             source);
+    } else if (shortfall->was_taken) {
+        error_set(text,
+            "another program has assigned slots to %s without moving their keys. slotctl check "
+            "shows whether %s still has them",
+            target, source);
     } else if (shortfall->is_unknown) {
         error_set(text,
             "fewer keys were found than %s was moving to %s, and slotctl can't tell whether the "

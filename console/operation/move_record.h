@@ -57,6 +57,7 @@ struct move_shortfall {
     bool has_restarted;         /* the target */
     bool has_new_epoch;         /* the source's config epoch has risen during the move */
     bool is_disowned;           /* the target has given up some of these slots */
+    bool was_taken;             /* another program has given it some of them */
 };
 
 enum { MOVE_STATS_ARGC = 4 };

@@ -227,8 +227,11 @@ void step_move_slot_done(struct moving_slot *slot)
     struct operation *operation = slot->operation;
     slot_set_add(&operation->whole->moved, slot->number);
     step_count_slot(operation);
-    operation->whole->slots_skipped += slot->target_owns && !step_current(operation)->resumed &&
-                                       !step_current(operation)->left_behind;
+    if (slot->target_owns && !step_current(operation)->resumed &&
+        !step_current(operation)->left_behind) {
+        operation->whole->slots_skipped++;
+        step_count_expect(operation, slot->number);
+    }
     if (step_move_is_ending(operation))
         slot_set_add(&operation->move->finished, slot->number);
     step_move_end_slot(slot);
@@ -328,6 +331,7 @@ void step_move(struct operation *operation)
     move->source = step->peer;
     move->target = step->node;
     move->left = *step->slots;
+    memcpy(move->count.planned, operation->options.model->slot_keys, sizeof move->count.planned);
     if (client_options(operation->client)->move_method != CLIENT_MOVE_KEYS)
         move->method = plan_method_choose(&operation->plan, step, operation->options.model, NULL);
     move->silent = memory_alloc_zeroed(operation->plan.node_count, sizeof *move->silent);

@@ -196,6 +196,8 @@ struct move_count {
     struct move_record_file *file;   /* owned; NULL: there is none */
     struct move_shortfall shortfall; /* without the statistics */
     struct move_stats now[MOVE_ENDS];
+    int32_t planned[SLOT_COUNT]; /* model->slot_keys when the step began */
+    struct slot_set taken;       /* see step_count_expect */
     bool has_keys;
     bool all_databases;     /* they were counted with SLOT-STATS */
     bool needs_verdict;     /* the last atomic batch lacks keys */
@@ -470,6 +472,9 @@ void step_count_listed(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
 void step_count_set(struct operation *operation, unsigned slot, int64_t keys);
+/* The slot has changed owner before this move could count its keys. That may have happened without
+ * them, so the target is expected to have most of those that the plan has counted. */
+void step_count_expect(struct operation *operation, unsigned slot);
 /* The target has taken the slot in an atomic migration, and has this many keys in it. */
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys);
 /* Whether the next slots have to wait until missing keys are explained. If so, step_move_begin is

@@ -498,6 +498,9 @@ static void step_atomic_on_counted(
     if (error == NULL) {
         step_atomic_read_keys(operation, reply, step_atomic_remove_slot);
         if (!slot_set_is_empty(&atomic->batch)) {
+            for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+                if (slot_set_has(&atomic->batch, slot))
+                    step_count_expect(operation, slot);
             step_atomic_end_batch(
                 operation, ATOMIC_AT_SOURCE, BYTES("that node is no longer the owner"));
             return;

@@ -108,6 +108,15 @@ void step_count_set(struct operation *operation, unsigned slot, int64_t keys)
     operation->move->count.all_databases |= keys > 0;
 }
 
+void step_count_expect(struct operation *operation, unsigned slot)
+{
+    struct step_move *move = operation->move;
+    if (move->count.planned[slot] <= 0)
+        return;
+    slot_set_add(&move->count.taken, slot);
+    move->count.all_databases |= move->method.commands != MIGRATION_NONE;
+}
+
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
 {
     move_record_compare(&count->record, slot, keys, &count->shortfall);
@@ -159,9 +168,10 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     struct move_count *count = &operation->move->count;
     struct error text;
     enum move_verdict verdict = move_record_judge(&count->record, shortfall, &text);
-    /* A replica or a new owner may have the keys; the recount looks there. */
+    /* A replica, a new owner or the source may have the keys; the recount looks there. */
     bool is_settled = !count->is_given_up && count->now[MOVE_TARGET].run_id[0] != '\0' &&
-                      !shortfall->has_restarted && !shortfall->is_disowned;
+                      !shortfall->has_restarted && !shortfall->is_disowned &&
+                      !(shortfall->was_taken && verdict >= MOVE_MAYBE_LOST);
     /* A failure because of evictions replaces this text in the result. */
     if (verdict == MOVE_EXPLAINED ||
         (verdict != MOVE_COMPLETE && shortfall->evicted[MOVE_TARGET] > 0))
@@ -332,6 +342,10 @@ static void step_count_on_keys(
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 0 &&
         !operation->move->failing)
         keys = 0; /* the slot has moved, but the target doesn't own it any more */
+    if (keys >= 0 && slot_set_has(&count->taken, slot) && 2 * keys < count->planned[slot]) {
+        step_count_save(operation, slot, (uint32_t)count->planned[slot]);
+        count->shortfall.was_taken = true;
+    }
     if (keys >= 0)
         move_record_compare(&count->record, slot, keys, &count->shortfall);
     if (keys >= 0 && keys < count->record.keys[slot])
@@ -424,7 +438,7 @@ static void step_count_ask(struct operation *operation)
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
          count->next++) {
         char number[8];
-        if (count->record.keys[count->next] == 0)
+        if (count->record.keys[count->next] == 0 && !slot_set_has(&count->taken, count->next))
             continue;
         snprintf(number, sizeof number, "%u", count->next);
         struct bytes argv[5];
@@ -445,7 +459,8 @@ static void step_count_ask(struct operation *operation)
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
-    if ((!count->has_keys && !operation->move->msetex.is_watched) || count->done)
+    bool expects_keys = count->has_keys || !slot_set_is_empty(&count->taken);
+    if ((!expects_keys && !operation->move->msetex.is_watched) || count->done)
         return true;
     if (!count->begun) {
         count->begun = true;

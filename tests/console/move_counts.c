@@ -69,6 +69,29 @@ static void expect_loss_until_dismissed(const char *text)
 
 static const char both_lost[] = "keys of slots 0,50 are lost";
 
+/* slotctl has read the nodes and counted the keys when it is held. */
+static void take_slot_by_hand(const char *server, const char *method)
+{
+    struct cluster *cluster = start_cluster(server);
+    slotctl_hold(scratch_printf(
+        "-p %d --move-method %s reshard --to %d --range 0-1", port, method, node_port(target)));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    wait_until(20000, cluster_owner_of_slot(cluster, 0) == target);
+    cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("30 keys of slot 0 may be lost"), "%s", slotctl_output);
+}
+
+Test(move_counts, a_slot_that_is_taken_without_its_keys_fails_the_move, CASE_TEST)
+{
+    take_slot_by_hand("redis-server", "keys");
+}
+
+Test(move_counts, a_slot_that_is_taken_without_its_keys_fails_an_atomic_move, CASE_TEST)
+{
+    take_slot_by_hand(node_find_peer("valkey"), "atomic");
+}
+
 Test(move_counts, a_cancelled_move_reports_a_loss, LONG_TEST)
 {
     suspend_move(start_cluster("redis-server"));
