@@ -152,7 +152,9 @@ struct finding_text recovery_describe_copy(
         text_print(text.text, sizeof text.text, "%s has %s of %s", name.text,
             format_count(&own, replica->figures.keys), format_keys(&all, node->figures.keys));
     else if (node->figures_at == 0 && node->last_seen.slots > 0 &&
-             node->last_seen.keys >= replica->figures.keys)
+             (node->last_seen.keys > replica->figures.keys ||
+                 (node->last_seen.keys == replica->figures.keys &&
+                     recovery->copy == RECOVERY_FULL_COPY)))
         text_print(text.text, sizeof text.text, "%s has %s of the %s seen %s ago", name.text,
             format_count(&own, replica->figures.keys), format_keys(&all, node->last_seen.keys),
             format_duration(&age, model_last_seen_age(model, node)));
