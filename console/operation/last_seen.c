@@ -577,6 +577,17 @@ void last_seen_save_abandoned(
     last_seen_merge(model, true, &loss);
 }
 
+void last_seen_save_takeover(struct model *model, const struct node_id *id, const char *name,
+    const char *primary, int64_t keys)
+{
+    struct model_event loss = lost_keys_event(id, client_wall_clock(), false);
+    struct format count;
+    text_print(loss.text, sizeof loss.text,
+        "keys may be lost: %s was not in sync when it took over from %s with %s", name, primary,
+        format_keys(&count, keys));
+    last_seen_merge(model, true, &loss);
+}
+
 bool last_seen_check_readable(const struct model *model, struct error *error)
 {
     return model->state_error.text[0] == '\0' ||

@@ -13,7 +13,9 @@
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/model/replica_json.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/step.h"
 #include "console/operation/step_move_others.h"
 #include <stdio.h>
@@ -94,8 +96,22 @@ static void step_failover_on_old_primary(
         step_done(operation);
 }
 
+/* Losses are found by comparing key counts, but slotctl may not have seen the primary with its
+ * latest keys. */
+static void step_failover_save_loss(struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    const struct model_node *old = step_node_in_model(operation, step->peer);
+    if (operation->plan.accepts_loss && step->peer_lost && step->copy != RECOVERY_FULL_COPY &&
+        old != NULL && old->figures_at == 0 && old->last_seen.keys <= step->node_keys)
+        last_seen_save_takeover(operation->options.model, &operation->plan.nodes[step->node].id,
+            step_node_name(operation, step->node), step_node_name(operation, step->peer),
+            step->node_keys);
+}
+
 static void step_failover_on_promoted(struct operation *operation)
 {
+    step_failover_save_loss(operation);
     bool is_plain = operation->plan.mode == PLAN_FAILOVER_PLAIN;
     if (is_plain) /* otherwise no primary was awaited */
         step_held_up(operation, operation->step_started);

@@ -148,6 +148,25 @@ Test(loss_reports, missing_keys_are_shown_before_they_count_as_lost, CASE_TEST)
     cr_expect(slotctl_finds(options, "keys-lost", "problem", "600 of 4,200"), "%s", slotctl_output);
 }
 
+Test(loss_reports, the_promotion_of_an_outdated_replica_is_reported_without_a_count, CASE_TEST)
+{
+    cluster = cluster_start(1, 1, "cluster-node-timeout 1000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(replica));
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    cluster_fill(cluster, "later", 900);
+    node_kill(primary);
+    node_restart(replica);
+    cr_assert(wait_for(30000, slotctl("%s --yes failover %d --takeover --accept-loss", options,
+                                  node_port(replica)) == 0),
+        "%s", slotctl_output);
+    cr_expect(
+        slotctl_finds(options, "keys-lost", "warning", "with 100 keys"), "%s", slotctl_output);
+}
+
 /* The file of a primary without replicas has no replication offset. */
 static void unsaved_keys_are_reported_after_a_crash(void)
 {
