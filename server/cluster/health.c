@@ -36,6 +36,14 @@ static void health_update_sync_delay(struct cluster *cluster)
     cluster->health.delays_syncs = delays;
 }
 
+static void health_update_refusal(struct cluster *cluster)
+{
+    bool refuses = cluster->health.had_replicas && node_votes(cluster->myself) &&
+                   health_awaits_replica(cluster);
+    cluster->revision += refuses != cluster->health.refuses_writes;
+    cluster->health.refuses_writes = refuses;
+}
+
 void health_start(struct cluster *cluster)
 {
     bool alone = cluster->nodes.count == 1;
@@ -46,8 +54,8 @@ void health_start(struct cluster *cluster)
         replicas += cluster->nodes.items[i]->primary == cluster->myself;
     cluster->health.sync_delay_end = replicas > 1 ? cluster->now + DELAY : 0;
     health_update_sync_delay(cluster);
-    cluster->health.refuses_writes = node_votes(cluster->myself) && health_awaits_replica(cluster);
-    cluster->revision++;
+    cluster->health.had_replicas = health_awaits_replica(cluster);
+    health_update_refusal(cluster);
 }
 
 void health_note_successor(struct cluster *cluster)
@@ -100,6 +108,7 @@ void health_note_candidate(struct cluster *cluster, bool is_loading)
     if (is_loading)
         cluster->health.sync_delay_end = cluster->now + NEXT_REQUEST;
     health_update_sync_delay(cluster);
+    health_update_refusal(cluster);
 }
 
 /* A node that has missed a failover is still listed as a primary, or with its former primary. */
@@ -212,11 +221,7 @@ void health_check(struct cluster *cluster)
     struct health *health = &cluster->health;
     cluster->check_health = false;
     health_update_sync_delay(cluster);
-    if (health->refuses_writes &&
-        !(node_votes(cluster->myself) && health_awaits_replica(cluster))) {
-        health->refuses_writes = false;
-        cluster->revision++;
-    }
+    health_update_refusal(cluster);
     unsigned reachable = health_count_primaries(cluster);
     bool has_majority = reachable >= health_get_majority(cluster);
     /* Without any primary with slots this node cannot have been cut off from them. */

@@ -58,6 +58,22 @@ Test(last_copy_primary, restarted_primary_acknowledges_no_flush_that_a_takeover_
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
 }
 
+Test(last_copy_primary, restarted_primary_refuses_a_flush_again_for_a_late_candidate, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "{06S}", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_kill(cluster->nodes[1]); /* so nobody can be elected */
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(
+        20000, strcmp(node_text(primary, "FUNCTION DELETE none"), "-ERR Library not found") == 0);
+    node_resume(replica);
+    wait_until(20000, strstr(node_text(primary, "FUNCTION DELETE none"), "CLUSTERDOWN"));
+}
+
 /* Node 2 is a primary without slots, and node 3 is its replica. */
 static struct cluster *start_with_new_shard(void)
 {
