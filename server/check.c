@@ -244,6 +244,7 @@ static bool check_aof_manifest(
         if (manifest.files[i].type != AOF_HISTORY)
             ok = check_aof_part(files, manifest.files[i].name,
                 aof_files_is_last_written(files, &manifest, i), options, error);
+    ok = ok && aof_files_check_listed(files, &manifest, error);
     aof_manifest_free(&manifest);
     return ok;
 }

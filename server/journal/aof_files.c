@@ -476,7 +476,7 @@ static bool aof_files_check_complete(const struct aof_files *files,
 
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
  * to "h", so the manifest is damaged if it has an old base but no new one, or an old increment
- * but no old base. */
+ * but no old base, or one that is no older than the current files. */
 static bool aof_files_check_history(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
@@ -486,7 +486,11 @@ static bool aof_files_check_history(
         if (file->type == AOF_HISTORY)
             *(aof_files_parse_seq(files, file->name, ".incr.aof") > 0 ? &increment : &base) = file;
     }
-    const struct aof_file *orphan = base == NULL                          ? increment
+    const struct aof_file *last = aof_manifest_last_increment(manifest);
+    if (last == NULL)
+        last = aof_manifest_base(manifest);
+    bool is_newest = increment != NULL && last != NULL && last->seq <= increment->seq;
+    const struct aof_file *orphan = base == NULL || is_newest             ? increment
                                     : aof_manifest_base(manifest) == NULL ? base
                                                                           : NULL;
     return orphan == NULL || !aof_files_may_exceed(files, orphan->name, 0) ||
@@ -601,35 +605,63 @@ bool aof_files_keep_unread(
     return true;
 }
 
-/* The base comes last, because an unlisted increment without one prevents the next start. */
+/* Increments come first, because an unlisted one without a base would prevent the next start. */
+static const struct aof_part *aof_files_find_unloaded(const struct aof_files *files,
+    const struct aof_listing *listing, const struct aof_manifest *manifest)
+{
+    const struct aof_part *part = aof_files_find_later_increment(files, listing, manifest);
+    return part != NULL ? part : aof_files_find_later_base(files, listing, manifest);
+}
+
+bool aof_files_check_listed(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+{
+    struct aof_listing listing;
+    if (!aof_files_list(files, &listing, error))
+        return false;
+    const struct aof_part *part = aof_files_find_unloaded(files, &listing, manifest);
+    if (part != NULL)
+        error_set(error,
+            "%s/%s contains data, but the manifest does not list it. Either an AOF rewrite was "
+            "interrupted or the manifest is outdated. slotd would rename the file, and start "
+            "without loading it",
+            files->dirname, part->name);
+    free(listing.parts);
+    return part == NULL;
+}
+
+static bool aof_files_set_aside(
+    const struct aof_files *files, const char *name, struct error *error)
+{
+    char kept[AOF_NAME_MAX + 1];
+    snprintf(kept, sizeof kept, "%.225s.unlisted-%lld", name, (long long)clock_unix_ms());
+    if (renameat(files->fd, name, files->fd, kept) != 0)
+        return aof_files_error(files, name, "cannot rename this unlisted file", error);
+    log_write(LOG_WARNING,
+        "%s/%s contains data, but was not loaded, because the manifest does not list it. Either an "
+        "AOF rewrite was interrupted or the manifest is outdated, so recent writes may be missing. "
+        "The file was renamed to %s. To read such files, concatenate the base and then the "
+        "increments into appendonly.aof in an empty directory, and start a standalone slotd there "
+        "with --appendonly yes",
+        files->dirname, name, kept);
+    return true;
+}
+
 bool aof_files_keep_unlisted(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
     struct aof_listing listing;
     if (!aof_files_list(files, &listing, error))
         return false;
-    long long now = clock_unix_ms();
-    const struct aof_part *part = aof_files_find_later_increment(files, &listing, manifest);
-    while (part != NULL) {
-        char kept[AOF_NAME_MAX + 1];
-        snprintf(kept, sizeof kept, "%.225s.unlisted-%lld", part->name, now);
-        if (renameat(files->fd, part->name, files->fd, kept) != 0) {
-            aof_files_error(files, part->name, "cannot rename this unlisted file", error);
-            break;
-        }
-        log_write(LOG_WARNING,
-            "%s/%s contains data, but was not loaded, because the manifest does not list it. "
-            "Either "
-            "an AOF rewrite was interrupted or the manifest is damaged, so recent writes may be "
-            "missing. The file was renamed to %s",
-            files->dirname, part->name, kept);
+    const struct aof_part *part = aof_files_find_unloaded(files, &listing, manifest);
+    bool good = part == NULL || aof_files_size(files, files->temporary_increment) <= SELECT_MAX ||
+                aof_files_set_aside(files, files->temporary_increment, error);
+    for (; good && part != NULL; part = aof_files_find_unloaded(files, &listing, manifest)) {
+        good = aof_files_set_aside(files, part->name, error);
         listing.parts[part - listing.parts].size = 0; /* so that it isn't found again */
-        part = aof_files_find_later_increment(files, &listing, manifest);
-        if (part == NULL)
-            part = aof_files_find_later_base(files, &listing, manifest);
     }
     free(listing.parts);
-    return part == NULL;
+    return good;
 }
 
 /* Creates or replaces a file with these bytes, on disk when it returns. errno tells of a

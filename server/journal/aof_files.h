@@ -52,9 +52,12 @@ bool aof_files_read_once(
  * nothing to keep. Fails if another node may be using the directory. */
 bool aof_files_keep_unread(
     struct aof_files *files, char name[AOF_NAME_MAX + 1], struct error *error);
-/* aof_files_read accepts an unlisted increment beside an unlisted base, because a crash in a first
- * rewrite leaves them. But so can a damaged manifest. This renames such files to *.unlisted-*, so
- * that no rewrite replaces them, and logs their names. */
+/* aof_files_read accepts an unlisted base, and increments beside it, because a crash at the end of
+ * a rewrite leaves them. But they may have the only copy of some writes. This fails if there are
+ * any. */
+bool aof_files_check_listed(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error);
+/* Renames them to *.unlisted-*, so that no rewrite replaces them, and logs their names. */
 bool aof_files_keep_unlisted(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error);
 

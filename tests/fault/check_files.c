@@ -41,6 +41,28 @@ static const char *start_node(void)
     return node_path(node, "appendonlydir/appendonly.aof.2.incr.aof");
 }
 
+Test(check_files, an_unlisted_base_is_reported_and_kept, CASE_TEST)
+{
+    start_node();
+    node_stop(node);
+    cr_assert_eq(
+        shell_run(20000, NULL, "cd %s && cp dump.rdb appendonlydir/appendonly.aof.3.base.rdb",
+            node_folder(node)),
+        0);
+    expect_check(1, "3.base.rdb contains data", "", "aof " MANIFEST);
+    node_restart(node);
+    cr_expect(node_log_has(node, "renamed to appendonly.aof.3.base.rdb.unlisted-"));
+}
+
+Test(check_files, the_current_increment_is_not_taken_for_history, CASE_TEST)
+{
+    file_write_text(start_node(), SET("a"));
+    file_write_text(node_path(node, MANIFEST), "file appendonly.aof.2.base.rdb seq 2 type b\n"
+                                               "file appendonly.aof.1.base.rdb seq 1 type h\nfile "
+                                               "appendonly.aof.2.incr.aof seq 2 type h\n");
+    expect_check(1, "2.incr.aof as history", "", "aof " MANIFEST);
+}
+
 Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
 {
     static const char removed[] = MULTI SET("b") "damage" SET("c") EXEC SET("d");

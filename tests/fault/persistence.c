@@ -486,7 +486,15 @@ Test(persistence, unlisted_increment_beside_a_leftover_base_is_kept, CASE_TEST)
     node_expect(node, "*", "BGREWRITEAOF");
     node_wait_aof_rewrite(node);
     cr_expect(node_log_has(node, "renamed to appendonly.aof.2.base.rdb.unlisted-"));
-    cr_expect_eq(shell_run(20000, NULL, "grep -q unlisted %s/*.incr.aof.unlisted-*", folder), 0);
+    node_stop(node);
+    /* The files are read as the log advises. */
+    cr_assert_eq(shell_run(20000, NULL,
+                     "cd %s && cat *.base.rdb.unlisted-* *.incr.aof.unlisted-* "
+                     ">../appendonly.aof && rm -r ../appendonlydir",
+                     folder),
+        0);
+    node_restart(node);
+    node_expect(node, "11", "DBSIZE");
 }
 
 Test(persistence, manifest_that_has_lost_a_line_is_refused)
