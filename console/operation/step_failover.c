@@ -12,6 +12,7 @@
 #include "console/client/reply.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
+#include "console/model/lost_keys_evidence.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
 #include "console/model/replica_json.h"
@@ -20,6 +21,7 @@
 #include "console/operation/step_move_others.h"
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     ROLE_MS = 20,          /* between two polls of the role */
@@ -102,8 +104,10 @@ static void step_failover_save_loss(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
     const struct model_node *old = step_node_in_model(operation, step->peer);
-    if (operation->plan.accepts_loss && step->peer_lost && step->copy != RECOVERY_FULL_COPY &&
-        old != NULL && old->figures_at == 0 && old->last_seen.keys <= step->node_keys)
+    if (!operation->plan.accepts_loss || !step->peer_lost || step->copy == RECOVERY_FULL_COPY ||
+        old == NULL || old->figures_at != 0)
+        return;
+    if (old->last_seen.keys - step->node_keys <= MAX(FEW, old->last_seen.keys / FEW_OF))
         last_seen_save_takeover(operation->options.model, &operation->plan.nodes[step->node].id,
             step_node_name(operation, step->node), step_node_name(operation, step->peer),
             step->node_keys);

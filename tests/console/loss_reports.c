@@ -157,6 +157,8 @@ Test(loss_reports, the_promotion_of_an_outdated_replica_is_reported_without_a_co
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "SAVE");
     node_kill(replica);
+    cluster_fill(cluster, "seen", 3);
+    slotctl("-p %d check", node_port(primary));
     cluster_fill(cluster, "later", 900);
     node_kill(primary);
     node_restart(replica);
