@@ -52,6 +52,8 @@ static const struct {
     { "sync_partial_ok", offsetof(struct model_figures, partial_syncs) },
     { "min_slaves_good_slaves", offsetof(struct model_figures, good_replicas) },
     { "rdb_saves", offsetof(struct model_figures, saves) },
+    { "rdb_bgsave_in_progress", offsetof(struct model_figures, is_saving) },
+    { "rdb_last_bgsave_time_sec", offsetof(struct model_figures, save_seconds) },
     { "rdb_last_save_time", offsetof(struct model_figures, saved_at) },
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },
     { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },

@@ -524,8 +524,7 @@ static void findings_find_unsaved_moves(
             !guard_is_move_unsaved(model, i, &node->unsaved_move) || findings_has_holder(model, i))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s could lose up to %s in a crash: it has saved no RDB snapshot since they were moved "
-            "there",
+            "%s could lose up to %s in a crash: its last RDB snapshot may predate a slot move",
             finding_node_name(model, i).text,
             format_keys(&keys, MIN(node->unsaved_move.keys, node->figures.keys)));
         finding->once = true; /* never "resolved": it also ends if the keys are lost */

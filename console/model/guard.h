@@ -105,7 +105,10 @@ struct guard_files guard_find_files(const struct model *model, int replica);
 bool guard_check_files(const struct model *model, int replica, struct error *error);
 /* Whether the node would restart from its last snapshot. */
 bool guard_relies_on_snapshots(const struct model *model, int index);
-/* Whether such a node has taken no snapshot since the keys of the move arrived. */
+/* How many snapshots the node has begun, from its rdb_saves (-1: not known) and
+ * rdb_bgsave_in_progress. */
+int64_t guard_count_begun_saves(const struct model_node *node, int64_t saves, bool is_saving);
+/* Whether a node that relies on snapshots has taken no snapshot since the keys of the move arrived. */
 bool guard_is_move_unsaved(const struct model *model, int index, const struct model_move *move);
 /* Whether the node has no append-only file, and slotctl can't read its save rules. Such a node is
  * not asked to save: without save rules, it would load the same old snapshot at every restart. */

@@ -3,6 +3,7 @@
 #include "console/model/guard.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 bool guard_has_same_keys(const struct model *model, int replica, int other)
 {
@@ -55,15 +56,26 @@ bool guard_relies_on_snapshots(const struct model *model, int index)
     return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
 }
 
-/* The times are in seconds and from two clocks, so only the count of saves decides close cases. */
+/* In rdb_saves, slotd counts a snapshot when it has succeeded, and the others when it begins. */
+int64_t guard_count_begun_saves(const struct model_node *node, int64_t saves, bool is_saving)
+{
+    return saves + (saves >= 0 && is_saving && model_node_is_slotd(node));
+}
+
+/* Only a snapshot that began after the move has all its keys. The times are in seconds and from two
+ * clocks, so the count of snapshots decides close cases. */
 bool guard_is_move_unsaved(const struct model *model, int index, const struct model_move *move)
 {
+    enum { MARGIN_S = 3 };
     const struct model_node *node = model->nodes[index];
     const struct model_figures *figures = &node->figures;
+    bool is_saving = figures->is_saving > 0;
+    int64_t ended = guard_count_begun_saves(node, figures->saves, is_saving) - is_saving;
+    int64_t begun_at = figures->saved_at - MAX(figures->save_seconds, 0) - node->clock_ahead / 1000;
+    bool has_saved = begun_at > move->moved_at + MARGIN_S ||
+                     (move->saves >= 0 && ended > move->saves && !figures->save_failed);
     return move->keys > 0 && !node->replica && strcmp(node->run_id, move->run_id) == 0 &&
-           guard_relies_on_snapshots(model, index) && figures->unsaved_changes > 0 &&
-           ((figures->saves >= 0 && figures->saves == move->saves) ||
-               figures->saved_at - node->clock_ahead / 1000 + 1 < move->moved_at);
+           guard_relies_on_snapshots(model, index) && figures->unsaved_changes > 0 && !has_saved;
 }
 
 bool guard_has_unknown_save_rules(const struct model *model, int index)

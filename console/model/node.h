@@ -120,6 +120,7 @@ struct model_figures {
     enum model_aof aof;
     int64_t saves;                     /* RDB files written since its start; -1: it doesn't say */
     int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
+    int64_t is_saving, save_seconds;   /* 1 during a BGSAVE; how long the last one took */
     int64_t loaded_keys;               /* from the last RDB file or full sync that it has read */
     /* slotd: the last file in which it saved its keys before a full sync. */
     char copy_file[256];                      /* empty: none */
@@ -226,8 +227,8 @@ struct model_last_seen {
 /* Keys that a slot move has brought to a node, see guard_is_move_unsaved. */
 struct model_move {
     int64_t keys;     /* 0: there is no such move */
-    int64_t moved_at; /* seconds since 1970 when its last slot began to move, by our clock */
-    int64_t saves;    /* as in model_figures, when the move began */
+    int64_t moved_at; /* seconds since 1970 when it last made progress, by our clock */
+    int64_t saves;    /* snapshots that the node had begun when the move was over; -1: not known */
     char run_id[41];  /* of the node at that time */
 };
 

@@ -16,7 +16,7 @@
 enum { WIPED_SHARE = 10 };
 
 const struct bytes move_record_stats_command[MOVE_STATS_ARGC] = { { "INFO", 4 }, { "server", 6 },
-    { "stats", 5 }, { "commandstats", 12 } };
+    { "stats", 5 }, { "commandstats", 12 }, { "persistence", 11 } };
 
 /* Parts of the names of commands that can delete a key. The commands that a script runs are counted
  * under their own names. */
@@ -183,10 +183,10 @@ enum move_verdict move_record_judge(
         error_set(text,
             "%s has reached its maxmemory and evicted keys since the move from %s began", target,
             source);
-    } else if (shortfall->was_taken) {
+    } else if (record->was_taken) {
         error_set(text,
-            "another program has assigned slots to %s without moving their keys. slotctl check "
-            "shows whether %s still has them",
+            "another program has assigned slots to %s, and their keys aren't there. Unless they "
+            "had expired or been deleted, slotctl check shows whether %s still has them",
             target, source);
     } else if (shortfall->is_unknown) {
         error_set(text,

@@ -27,7 +27,6 @@ struct move_status {
     int32_t is_compared;
     int32_t unmoved;    /* slots that the source still had then */
     int64_t refused_at; /* when it first stopped a move, because it couldn't be counted; Unix ms */
-    int64_t is_settled; /* it needs no further comparison, and is kept only for move_unsaved.h */
 };
 
 /* This is also the format of the file, which never leaves the machine. */
@@ -37,6 +36,7 @@ struct move_record {
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
     uint8_t is_disowned; /* as in move_shortfall, unless the slots have moved to a third node */
+    uint8_t was_taken;   /* some counts are from the plan, see step_count_expect */
     struct move_stats before[MOVE_ENDS];
     uint64_t source_epoch;          /* its config epoch when the move began */
     int64_t moved_at, target_saves; /* as in struct model_move */
@@ -57,10 +57,9 @@ struct move_shortfall {
     bool has_restarted;         /* the target */
     bool has_new_epoch;         /* the source's config epoch has risen during the move */
     bool is_disowned;           /* the target has given up some of these slots */
-    bool was_taken;             /* another program has given it some of them */
 };
 
-enum { MOVE_STATS_ARGC = 4 };
+enum { MOVE_STATS_ARGC = 5 };
 extern const struct bytes move_record_stats_command[MOVE_STATS_ARGC];
 /* Parses the reply to that command, which must be followed by a NUL byte. */
 struct move_stats move_record_parse_stats(struct bytes info, bool is_source);

@@ -7,7 +7,8 @@
  *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1.
  *
  * The record of a drain is kept until the drain is over, with the counts of its last comparison.
- * It is compared again before the last slot leaves, and whenever its target has changed. */
+ * It is compared again before the last slot leaves, and whenever its target has changed. Any record
+ * is also kept until its target has saved (move_unsaved.h). */
 #include "console/operation/move_recount.h"
 #include "common/memory.h"
 #include "console/client/client.h"
@@ -97,15 +98,6 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
     move_record_close(recount->file, is_settled);
     recount->file = NULL;
     move_recount_later(recount, 0, move_recount_open_next);
-}
-
-/* move_unsaved_update deletes a settled record. */
-static void move_recount_close_complete(struct move_recount *recount, bool is_settled)
-{
-    struct move_status status = recount->record.status;
-    status.is_settled = is_settled;
-    move_record_save_status(recount->file, &recount->record, status);
-    move_recount_close(recount, false);
 }
 
 /* A dismissal counts only if the record had stopped a move by then, and wasn't counted since. */
@@ -202,7 +194,8 @@ static bool move_recount_awaits_replica(const struct move_recount *recount)
 
 static bool move_recount_is_settled(const struct move_recount *recount)
 {
-    return move_recount_is_drain_over(recount) && !move_recount_awaits_replica(recount);
+    return move_recount_is_drain_over(recount) && !move_recount_awaits_replica(recount) &&
+           move_unsaved_find(recount->model, &recount->record).keys == 0;
 }
 
 /* The slots of the record that are open, or that the source's shard owns, perhaps again. */
@@ -256,7 +249,7 @@ static void move_recount_end_complete(struct move_recount *recount)
         }
     }
     move_record_save_status(recount->file, &recount->record, status);
-    move_recount_close_complete(recount, !any_open && move_recount_is_settled(recount));
+    move_recount_close(recount, !any_open && move_recount_is_settled(recount));
 }
 
 /* --- what the model says --- */
@@ -582,8 +575,7 @@ static bool move_recount_read_next(struct move_recount *recount)
     bool has_source = move_recount_has_source(recount);
     while ((recount->file = move_record_open_next(
                 recount->model, has_source, recount->cursor, &recount->record)) != NULL) {
-        if (!recount->record.status.is_settled &&
-            (!has_source || move_recount_is_of_source(recount)))
+        if (!has_source || move_recount_is_of_source(recount))
             return true;
         move_record_close(recount->file, false);
     }
@@ -598,7 +590,7 @@ static void move_recount_open_next(struct move_recount *recount)
     if (!move_recount_read_next(recount))
         move_recount_end_pass(recount);
     else if (!move_recount_has_source(recount) && move_recount_is_up_to_date(recount))
-        move_recount_close_complete(recount, move_recount_is_settled(recount));
+        move_recount_close(recount, move_recount_is_settled(recount));
     else if (move_recount_has_source(recount) || move_recount_is_possible(recount))
         move_recount_poll(recount, move_recount_count);
     else

@@ -4,26 +4,35 @@
 #include "console/operation/move_record.h"
 #include <stdlib.h>
 
-/* Adds the record to its target. False: that node has saved the keys, or no longer has them. */
-static bool move_unsaved_add(struct model *model, const struct move_record *record)
+struct model_move move_unsaved_find(const struct model *model, const struct move_record *record)
 {
-    int index = model_find_id(model, &record->ids[MOVE_TARGET]);
-    if (index == MODEL_NOBODY)
-        return false;
-    struct model_node *target = model->nodes[index];
+    int target = model_find_id(model, &record->ids[MOVE_TARGET]);
     struct model_move move = { .moved_at = record->moved_at, .saves = record->target_saves };
     memcpy(move.run_id, record->before[MOVE_TARGET].run_id, sizeof move.run_id);
-    if (!finding_has_figures(target))
-        return true;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        move.keys += model->slots[s].owner == index ? record->keys[s] : 0;
-    if (!guard_is_move_unsaved(model, index, &move))
-        return false;
+    for (unsigned s = 0; target != MODEL_NOBODY && s < SLOT_COUNT; s++)
+        move.keys += model->slots[s].owner == target ? record->keys[s] : 0;
+    if (move.keys > 0 && !guard_is_move_unsaved(model, target, &move))
+        move.keys = 0;
+    return move;
+}
+
+/* A move that has ended early has not counted the snapshots of its target. */
+static void move_unsaved_count_saves(
+    const struct model_node *target, struct move_record_file *file, struct move_record *record)
+{
+    if (record->target_saves >= 0 || model_node_is_migrating(target))
+        return;
+    record->target_saves =
+        guard_count_begun_saves(target, target->figures.saves, target->figures.is_saving > 0);
+    move_record_save_header(file, record);
+}
+
+static void move_unsaved_add(struct model_node *target, struct model_move move)
+{
     int64_t keys = target->unsaved_move.keys + move.keys;
-    if (move.moved_at >= target->unsaved_move.moved_at)
+    if (move.keys > 0 && move.moved_at >= target->unsaved_move.moved_at)
         target->unsaved_move = move;
     target->unsaved_move.keys = keys;
-    return true;
 }
 
 void move_unsaved_update(struct model *model)
@@ -33,7 +42,13 @@ void move_unsaved_update(struct model *model)
     struct move_record_file *file;
     for (size_t i = 0; i < model->node_count; i++)
         model->nodes[i]->unsaved_move = (struct model_move){ 0 };
-    while ((file = move_record_open_next(model, false, cursor, record)) != NULL)
-        move_record_close(file, !move_unsaved_add(model, record) && record->status.is_settled);
+    while ((file = move_record_open_next(model, false, cursor, record)) != NULL) {
+        int target = model_find_id(model, &record->ids[MOVE_TARGET]);
+        if (target != MODEL_NOBODY && finding_has_figures(model->nodes[target])) {
+            move_unsaved_count_saves(model->nodes[target], file, record);
+            move_unsaved_add(model->nodes[target], move_unsaved_find(model, record));
+        }
+        move_record_close(file, false);
+    }
     free(record);
 }

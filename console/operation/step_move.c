@@ -227,6 +227,7 @@ void step_move_slot_done(struct moving_slot *slot)
     struct operation *operation = slot->operation;
     slot_set_add(&operation->whole->moved, slot->number);
     step_count_slot(operation);
+    step_count_note_progress(&operation->move->count);
     if (slot->target_owns && !step_current(operation)->resumed &&
         !step_current(operation)->left_behind) {
         operation->whole->slots_skipped++;

@@ -472,6 +472,8 @@ void step_count_listed(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
 void step_count_set(struct operation *operation, unsigned slot, int64_t keys);
+/* Notes in the record that keys have just arrived. */
+void step_count_note_progress(struct move_count *count);
 /* The slot has changed owner before this move could count its keys. That may have happened without
  * them, so the target is expected to have most of those that the plan has counted. */
 void step_count_expect(struct operation *operation, unsigned slot);

@@ -11,6 +11,7 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
@@ -33,6 +34,15 @@ static int step_count_node(const struct step_move *move, enum move_end end)
     return end == MOVE_SOURCE ? move->source : move->target;
 }
 
+void step_count_note_progress(struct move_count *count)
+{
+    int64_t now = client_wall_clock() / 1000;
+    if (now != count->record.moved_at) {
+        count->record.moved_at = now;
+        move_record_save_header(count->file, &count->record);
+    }
+}
+
 static void step_count_save(struct operation *operation, unsigned slot, uint32_t keys)
 {
     struct move_count *count = &operation->move->count;
@@ -45,11 +55,7 @@ static void step_count_save(struct operation *operation, unsigned slot, uint32_t
     count->has_keys = true;
     count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);
-    int64_t now = client_wall_clock() / 1000;
-    if (now != count->record.moved_at) {
-        count->record.moved_at = now;
-        move_record_save_header(count->file, &count->record);
-    }
+    step_count_note_progress(count);
 }
 
 /* The answer to COUNTKEYSINSLOT, or to SLOT-STATS: [[slot, ["key-count", keys, ...]]]. Returns -1
@@ -120,6 +126,7 @@ void step_count_expect(struct operation *operation, unsigned slot)
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys)
 {
     move_record_compare(&count->record, slot, keys, &count->shortfall);
+    step_count_note_progress(count);
     count->needs_verdict |= keys < count->record.keys[slot];
 }
 
@@ -171,7 +178,7 @@ static void step_count_end(struct operation *operation, const struct move_shortf
     /* A replica, a new owner or the source may have the keys; the recount looks there. */
     bool is_settled = !count->is_given_up && count->now[MOVE_TARGET].run_id[0] != '\0' &&
                       !shortfall->has_restarted && !shortfall->is_disowned &&
-                      !(shortfall->was_taken && verdict >= MOVE_MAYBE_LOST);
+                      !(count->record.was_taken && verdict >= MOVE_MAYBE_LOST);
     /* A failure because of evictions replaces this text in the result. */
     if (verdict == MOVE_EXPLAINED ||
         (verdict != MOVE_COMPLETE && shortfall->evicted[MOVE_TARGET] > 0))
@@ -237,6 +244,13 @@ static void step_count_on_info(
     step_count_check_run_id(operation, node, bytes_of(stats->run_id));
     if (!count->begun) /* otherwise all slots have moved */
         step_roles_check_run_id(operation, node, bytes_of(stats->run_id));
+    const struct model_node *known = step_node_in_model(operation, node);
+    if (is_known && count->begun && end == MOVE_TARGET && known != NULL) {
+        count->record.target_saves =
+            guard_count_begun_saves(known, reply_field_number(info, "rdb_saves", -1),
+                reply_field_number(info, "rdb_bgsave_in_progress", 0) > 0);
+        move_record_save_header(count->file, &count->record);
+    }
     if (is_known && stats == &count->record.before[MOVE_SOURCE])
         step_msetex_begin(operation, info);
     else if (is_known && end == MOVE_SOURCE)
@@ -278,8 +292,7 @@ void step_count_begin(struct operation *operation)
     }
     const struct model_node *source = step_node_in_model(operation, operation->move->source);
     record->source_epoch = source != NULL ? source->config_epoch : 0;
-    const struct model_node *target = step_node_in_model(operation, operation->move->target);
-    record->target_saves = target != NULL ? target->figures.saves : -1;
+    record->target_saves = -1;
     record->may_evict = plan_accepts_eviction(&operation->plan);
     step_count_ask_info(operation, false);
 }
@@ -343,8 +356,9 @@ static void step_count_on_keys(
         !operation->move->failing)
         keys = 0; /* the slot has moved, but the target doesn't own it any more */
     if (keys >= 0 && slot_set_has(&count->taken, slot) && 2 * keys < count->planned[slot]) {
+        count->record.was_taken = true;
         step_count_save(operation, slot, (uint32_t)count->planned[slot]);
-        count->shortfall.was_taken = true;
+        move_record_save_header(count->file, &count->record);
     }
     if (keys >= 0)
         move_record_compare(&count->record, slot, keys, &count->shortfall);

@@ -6,6 +6,7 @@
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 TestSuite(console_snapshots, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
@@ -83,6 +84,32 @@ static void a_target_without_a_snapshot_is_reported(void)
     expect_keys_after_crash(target, 10);
 }
 TEST_BOTH(console_snapshots, a_target_without_a_snapshot_is_reported, CASE_TEST)
+
+static void a_snapshot_from_the_middle_of_a_move_does_not_count(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS);
+    struct node *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(target));
+    cluster_fill(cluster, "k", 3000);
+    int64_t keys = node_integer(target, "DBSIZE");
+    pid_t pid = slotctl_start(
+        scratch_path("out"), scratch_printf("%s --yes %s reshard --to %d --range 0-99", options,
+                                 slotctl_add_ballast(cluster, 50), node_port(target)));
+    wait_until(30000, node_integer(target, "DBSIZE") > keys + 100);
+    kill(pid, SIGSTOP);
+    node_expect(target, "OK", "SAVE");
+    kill(pid, SIGINT);
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    node_expect(target, "OK", "SET foo bar");
+    cr_expect(slotctl_finds(options, "move-unsaved", "warning", ""), "%s", slotctl_output);
+    node_kill(target);
+    node_restart(target);
+    cr_expect(wait_for(30000, (slotctl("%s --json check", options),
+                                  slotctl_printed("restarted during the move"))),
+        "%s", slotctl_output);
+}
+TEST_BOTH(console_snapshots, a_snapshot_from_the_middle_of_a_move_does_not_count, LONG_TEST)
 
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
