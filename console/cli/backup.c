@@ -683,20 +683,20 @@ static bool backup_begin_attempt(struct backup *backup, const char *path)
     return backup_folder_clear(&backup->folder, &backup->error);
 }
 
-static bool backup_owners_are_agreed(void *context)
+static bool backup_nodes_agree(void *context)
 {
     const struct model *model = context;
     return model->disputed == 0;
 }
 
 /* A planned failover closes the connections of the copy. No keys are lost, so it can be repeated. */
-static bool backup_has_met_failover(struct backup *backup)
+static bool backup_was_stopped_by_failover(struct backup *backup)
 {
     struct model *model = backup->interrupt.happened ? NULL : cli_model(backup->cli);
     bool has_failed_over = false;
     if (model == NULL)
         return false;
-    client_run_until(backup->cli->client, backup_owners_are_agreed, model, CATCH_UP_MS);
+    client_run_until(backup->cli->client, backup_nodes_agree, model, CATCH_UP_MS);
     for (size_t i = 0; i < backup->count; i++) {
         if (!backup_primary_is_running(&backup->shards[i], model))
             return false;
@@ -710,7 +710,7 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
 {
     while (backup_begin_attempt(backup, path)) {
         if (!backup_write(backup)) {
-            if (!backup_has_met_failover(backup))
+            if (!backup_was_stopped_by_failover(backup))
                 break;
         } else if (backup_has_own_files(backup) && backup_is_consistent(backup)) {
             json_t *description = backup_to_json(backup);
@@ -812,12 +812,11 @@ const struct cli_command backup_command = {
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
         "If slots move during the backup, a planned failover interrupts it, or a snapshot turns "
-        "out to be outdated, slotctl starts "
-        "over, up to three times. If some slots have no owner, the others are saved, and the exit "
-        "code is 1. An existing backup is never overwritten. A directory without backup.json holds "
-        "an incomplete backup; run the same command again to replace it. Its complete files are "
-        "then kept in a subdirectory. Use slotctl restore DIR to load the keys into a cluster of "
-        "any size.",
+        "out to be outdated, slotctl starts over, up to three times. If some slots have no owner, "
+        "the others are saved, and the exit code is 1. An existing backup is never overwritten. A "
+        "directory without backup.json holds an incomplete backup; run the same command again to "
+        "replace it. Its complete files are then kept in a subdirectory. Use slotctl restore DIR "
+        "to load the keys into a cluster of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },
     .words_min = 1,

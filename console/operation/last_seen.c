@@ -583,8 +583,8 @@ void last_seen_save_takeover(struct model *model, const struct node_id *id, cons
     struct model_event loss = lost_keys_event(id, client_wall_clock(), false);
     struct format count;
     text_print(loss.text, sizeof loss.text,
-        "keys may be lost: %s was not in sync when it took over from %s with %s", name, primary,
-        format_keys(&count, keys));
+        "keys may be lost: %s took over with %s, but was not in sync with %s", name,
+        format_keys(&count, keys), primary);
     last_seen_merge(model, true, &loss);
 }
 

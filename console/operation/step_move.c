@@ -66,10 +66,6 @@ static void step_move_finish(struct operation *operation)
 {
     step_move_log_conflicts(operation);
     step_move_replicas_finish(operation);
-    if (operation->cancelling && operation->whole->keys_done > operation->move->save.keys_done &&
-        step_move_save_applies(operation, operation->move->target))
-        step_save_warn(operation, operation->move->target,
-            "run BGSAVE there, so that the moved keys survive a crash");
     step_count_free(&operation->move->count);
     if (!step_move_is_ending(operation))
         members_mark_importing(&operation->plan.nodes[operation->move->target].id, false);
