@@ -222,7 +222,11 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     if (was_empty && end > 0 && end <= question->have->offset && question->have->id[0] &&
         bytes_is(lost_data_find(info, "\nloaded_replid:"), question->have->id))
         return LACK_YES;
-    return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;
+    /* Without a replication ID, the offset is only the file's size. That is too low for a file of
+     * Redis or Valkey, which lacks the PINGs and any commands from before a rewrite. */
+    bool is_proven =
+        lost_data_find(info, "\nloaded_replid:").len > 0 || lost_data_is_clearly_less(answer->keys);
+    return lack == LACK_YES && !(is_recent && is_proven) ? LACK_PERHAPS : lack;
 }
 
 /* Whether the primary's RDB file names a position in this node's stream, or in its previous one. */
