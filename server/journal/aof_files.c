@@ -474,9 +474,16 @@ static bool aof_files_check_complete(const struct aof_files *files,
                files->dirname, part->name, files->filename);
 }
 
+static bool aof_files_is_newer(const struct aof_files *files, const char *name, const char *other)
+{
+    struct stat status;
+    return fstatat(files->fd, name, &status, 0) == 0 &&
+           aof_files_may_be_newer(files, &(struct aof_part){ .modified = status.st_mtim }, other);
+}
+
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
  * to "h", so the manifest is damaged if it has an old base but no new one, or an old increment
- * but no old base, or one that is no older than the current files. */
+ * but no old base, or one that is newer than the current files. */
 static bool aof_files_check_history(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
@@ -489,7 +496,8 @@ static bool aof_files_check_history(
     const struct aof_file *last = aof_manifest_last_increment(manifest);
     if (last == NULL)
         last = aof_manifest_base(manifest);
-    bool is_newest = increment != NULL && last != NULL && last->seq <= increment->seq;
+    bool is_newest = increment != NULL && last != NULL && last->seq <= increment->seq &&
+                     aof_files_is_newer(files, increment->name, last->name);
     const struct aof_file *orphan = base == NULL || is_newest             ? increment
                                     : aof_manifest_base(manifest) == NULL ? base
                                                                           : NULL;
@@ -638,11 +646,11 @@ static bool aof_files_set_aside(
     if (renameat(files->fd, name, files->fd, kept) != 0)
         return aof_files_error(files, name, "cannot rename this unlisted file", error);
     log_write(LOG_WARNING,
-        "%s/%s contains data, but was not loaded, because the manifest does not list it. Either an "
-        "AOF rewrite was interrupted or the manifest is outdated, so recent writes may be missing. "
-        "The file was renamed to %s. To read such files, concatenate the base and then the "
-        "increments into appendonly.aof in an empty directory, and start a standalone slotd there "
-        "with --appendonly yes",
+        "%s/%s was not loaded, because the manifest does not list it. Either an AOF rewrite was "
+        "interrupted or the manifest is outdated. The file was renamed to %s. If writes are "
+        "missing, concatenate only the files that were renamed at this start, the base first, into "
+        "appendonly.aof in an empty directory, and start a standalone slotd there with "
+        "--appendonly yes. Their data may be newer or older than what was loaded",
         files->dirname, name, kept);
     return true;
 }

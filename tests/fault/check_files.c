@@ -57,10 +57,14 @@ Test(check_files, an_unlisted_base_is_reported_and_kept, CASE_TEST)
 Test(check_files, the_current_increment_is_not_taken_for_history, CASE_TEST)
 {
     file_write_text(start_node(), SET("a"));
+    shell_run(20000, NULL, "touch -d yesterday %s/appendonlydir/*.rdb", node_folder(node));
     file_write_text(node_path(node, MANIFEST), "file appendonly.aof.2.base.rdb seq 2 type b\n"
                                                "file appendonly.aof.1.base.rdb seq 1 type h\nfile "
                                                "appendonly.aof.2.incr.aof seq 2 type h\n");
     expect_check(1, "2.incr.aof as history", "", "aof " MANIFEST);
+    /* Redis leaves this manifest after a rewrite with appendonly no, but then the base is newer. */
+    shell_run(20000, NULL, "touch -d tomorrow %s/appendonlydir/*.rdb", node_folder(node));
+    expect_check(0, "valid", "", "aof " MANIFEST);
 }
 
 Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
