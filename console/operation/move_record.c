@@ -200,7 +200,8 @@ enum move_verdict move_record_judge(
             source, target);
         verdict = MOVE_LOST;
     }
-    error_prefix(text, "%s of %s %s lost", keys.text, format_slots(&shortfall->slots).text,
+    error_prefix(text, "%s%s of %s %s lost", record->was_taken ? "at least " : "", keys.text,
+        format_slots(&shortfall->slots).text,
         verdict == MOVE_MAYBE_LOST ? "may be"
         : shortfall->keys == 1     ? "is"
                                    : "are");

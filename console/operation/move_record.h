@@ -36,7 +36,7 @@ struct move_record {
     struct node_id ids[MOVE_ENDS];
     char names[MOVE_ENDS][64];
     uint8_t is_disowned; /* as in move_shortfall, unless the slots have moved to a third node */
-    uint8_t was_taken;   /* some counts are from the plan, see step_count_expect */
+    uint8_t was_taken;   /* some counts are lower bounds, see step_count_expect */
     struct move_stats before[MOVE_ENDS];
     uint64_t source_epoch;          /* its config epoch when the move began */
     int64_t moved_at, target_saves; /* as in struct model_move */

@@ -89,6 +89,11 @@ struct operation *operation_start(struct client *client, const struct plan *plan
     operation->rate_at = (double)operation->started;
     operation->slots_total = plan_slot_count(plan);
     operation->keys_total = plan_key_count(plan);
+    if (plan_find_step(plan, PLAN_MOVE) != NULL) {
+        operation->planned_keys = memory_alloc(sizeof options->model->slot_keys);
+        memcpy(
+            operation->planned_keys, options->model->slot_keys, sizeof options->model->slot_keys);
+    }
     step_later(operation, 0, options->was_confirmed ? operation_count_targets : operation_begin);
     return operation;
 }
@@ -100,6 +105,7 @@ void operation_free(struct operation *operation)
     operation_file_close(operation->file, OPERATION_RUNNING, "");
     step_free(operation);
     plan_free(&operation->plan);
+    free(operation->planned_keys);
     free(operation);
 }
 

@@ -343,7 +343,8 @@ void step_end_succeeded(struct operation *operation)
         char with[FORMAT_MAX + 10] = "";
         if (operation->slots_skipped > 0)
             step_log(operation,
-                "another program had already moved %u of the slots; their keys aren't counted here",
+                "another program had already moved %u of the slots, so the total may lack their "
+                "keys",
                 operation->slots_skipped);
         if (!operation->has_uncounted)
             snprintf(with, sizeof with, " with %s", format_keys(&keys, operation->keys_done));

@@ -97,6 +97,7 @@ struct operation {
     int64_t step_started;
     unsigned slots_done, slots_total;
     unsigned slots_skipped; /* of those done: another program had moved them since the plan */
+    int32_t *planned_keys;  /* owned; model->slot_keys at the start; NULL if no slots move */
     int64_t keys_done, keys_total, keys_overwritten;
     bool has_uncounted; /* more keys than keys_done may have moved */
     int slot;           /* of a part: the lowest that is moving; -1: none */

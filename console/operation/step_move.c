@@ -328,7 +328,6 @@ void step_move(struct operation *operation)
     move->source = step->peer;
     move->target = step->node;
     move->left = *step->slots;
-    memcpy(move->count.planned, operation->options.model->slot_keys, sizeof move->count.planned);
     if (client_options(operation->client)->move_method != CLIENT_MOVE_KEYS)
         move->method = plan_method_choose(&operation->plan, step, operation->options.model, NULL);
     move->silent = memory_alloc_zeroed(operation->plan.node_count, sizeof *move->silent);

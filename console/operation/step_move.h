@@ -169,6 +169,7 @@ struct move_last {
 
 /* See step_move_save.c. */
 struct move_save {
+    bool has_target_saved;   /* with success, when keys_done had its value */
     bool is_pending;         /* no slot is begun meanwhile */
     bool is_final;           /* the node that is saving receives no more slots */
     bool has_ended;          /* all slots have moved */
@@ -196,8 +197,6 @@ struct move_count {
     struct move_record_file *file;   /* owned; NULL: there is none */
     struct move_shortfall shortfall; /* without the statistics */
     struct move_stats now[MOVE_ENDS];
-    int32_t planned[SLOT_COUNT]; /* model->slot_keys when the step began */
-    struct slot_set taken;       /* see step_count_expect */
     bool has_keys;
     bool all_databases;     /* they were counted with SLOT-STATS */
     bool needs_verdict;     /* the last atomic batch lacks keys */
@@ -426,6 +425,8 @@ bool step_move_save_applies_to_any(const struct operation *operation);
 bool step_move_save_before_last(struct operation *operation);
 /* The same when all slots have moved, and their keys have been compared. */
 bool step_move_save_after_last(struct operation *operation);
+/* Whether the target has saved during this step, and no keys have moved since. */
+bool step_move_save_is_current(const struct operation *operation);
 
 /* --- step_move_room.c --- */
 
@@ -475,7 +476,7 @@ void step_count_set(struct operation *operation, unsigned slot, int64_t keys);
 /* Notes in the record that keys have just arrived. */
 void step_count_note_progress(struct move_count *count);
 /* The slot has changed owner before this move could count its keys. That may have happened without
- * them, so the target is expected to have most of those that the plan has counted. */
+ * them, so the target is expected to have at least half of those that the plan has counted. */
 void step_count_expect(struct operation *operation, unsigned slot);
 /* The target has taken the slot in an atomic migration, and has this many keys in it. */
 void step_count_arrived(struct move_count *count, unsigned slot, int64_t keys);

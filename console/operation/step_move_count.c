@@ -117,9 +117,12 @@ void step_count_set(struct operation *operation, unsigned slot, int64_t keys)
 void step_count_expect(struct operation *operation, unsigned slot)
 {
     struct step_move *move = operation->move;
-    if (move->count.planned[slot] <= 0)
+    int32_t planned = operation->whole->planned_keys[slot], half = planned - planned / 2;
+    if (half <= (int64_t)move->count.record.keys[slot])
         return;
-    slot_set_add(&move->count.taken, slot);
+    move->count.record.was_taken = true;
+    step_count_save(operation, slot, (uint32_t)half);
+    move_record_save_header(move->count.file, &move->count.record);
     move->count.all_databases |= move->method.commands != MIGRATION_NONE;
 }
 
@@ -249,6 +252,8 @@ static void step_count_on_info(
         count->record.target_saves =
             guard_count_begun_saves(known, reply_field_number(info, "rdb_saves", -1),
                 reply_field_number(info, "rdb_bgsave_in_progress", 0) > 0);
+        count->record.target_saves -=
+            count->record.target_saves > 0 && step_move_save_is_current(operation);
         move_record_save_header(count->file, &count->record);
     }
     if (is_known && stats == &count->record.before[MOVE_SOURCE])
@@ -355,11 +360,6 @@ static void step_count_on_keys(
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 0 &&
         !operation->move->failing)
         keys = 0; /* the slot has moved, but the target doesn't own it any more */
-    if (keys >= 0 && slot_set_has(&count->taken, slot) && 2 * keys < count->planned[slot]) {
-        count->record.was_taken = true;
-        step_count_save(operation, slot, (uint32_t)count->planned[slot]);
-        move_record_save_header(count->file, &count->record);
-    }
     if (keys >= 0)
         move_record_compare(&count->record, slot, keys, &count->shortfall);
     if (keys >= 0 && keys < count->record.keys[slot])
@@ -452,7 +452,7 @@ static void step_count_ask(struct operation *operation)
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
          count->next++) {
         char number[8];
-        if (count->record.keys[count->next] == 0 && !slot_set_has(&count->taken, count->next))
+        if (count->record.keys[count->next] == 0)
             continue;
         snprintf(number, sizeof number, "%u", count->next);
         struct bytes argv[5];
@@ -473,8 +473,7 @@ static void step_count_ask(struct operation *operation)
 bool step_count_is_done(struct operation *operation)
 {
     struct move_count *count = &operation->move->count;
-    bool expects_keys = count->has_keys || !slot_set_is_empty(&count->taken);
-    if ((!expects_keys && !operation->move->msetex.is_watched) || count->done)
+    if ((!count->has_keys && !operation->move->msetex.is_watched) || count->done)
         return true;
     if (!count->begun) {
         count->begun = true;

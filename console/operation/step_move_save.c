@@ -39,6 +39,8 @@ static void step_move_save_end(
     struct operation *operation, int node, enum step_save_result result, const char *why)
 {
     struct step_move *move = operation->move;
+    if (node == move->target)
+        move->save.has_target_saved = result == STEP_SAVE_DONE;
     if (result == STEP_SAVE_DONE)
         operation->plan.nodes[node].has_saved |= move->save.is_final;
     else if (result == STEP_SAVE_DENIED ||
@@ -197,6 +199,13 @@ static bool step_move_save_may_be_overdue(const struct operation *operation)
     const struct model_node *target = step_node_in_model(operation, node);
     return operation->plan.kind != PLAN_REPAIR && operation->whole->keys_done == 0 &&
            target != NULL && target->figures.keys > 0 && target->figures.unsaved_changes > 0;
+}
+
+bool step_move_save_is_current(const struct operation *operation)
+{
+    const struct move_save *save = &operation->move->save;
+    return save->has_target_saved && operation->whole->keys_done == save->keys_done &&
+           !operation->whole->has_uncounted;
 }
 
 bool step_move_save_after_last(struct operation *operation)

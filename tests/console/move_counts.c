@@ -79,7 +79,7 @@ static void take_slot_by_hand(const char *server, const char *method)
     node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
     wait_until(20000, cluster_owner_of_slot(cluster, 0) == target);
     cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("30 keys of slot 0 may be lost"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("at least 15 keys of slot 0 may be lost"), "%s", slotctl_output);
 }
 
 Test(move_counts, a_slot_that_is_taken_without_its_keys_fails_the_move, CASE_TEST)

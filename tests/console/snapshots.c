@@ -4,6 +4,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include "tests/support/writer.h"
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -110,6 +111,33 @@ static void a_snapshot_from_the_middle_of_a_move_does_not_count(void)
         "%s", slotctl_output);
 }
 TEST_BOTH(console_snapshots, a_snapshot_from_the_middle_of_a_move_does_not_count, LONG_TEST)
+
+Test(console_snapshots, the_snapshot_before_an_empty_last_slot_counts, CASE_TEST)
+{
+    struct cluster *cluster = start_uneven(2);
+    struct node *target = cluster->nodes[1];
+    cluster_fill(cluster, "{06S}", 10);
+    struct writer *writer = writer_start(cluster, &(struct writer_options){ .tag = "foo" });
+    cr_expect_eq(reshard(target, "0-19"), 0, "%s", slotctl_output);
+    writer_stop(writer);
+    writer_free(writer);
+    cr_expect_not(slotctl_printed("may not have saved"), "%s", slotctl_output);
+}
+
+Test(console_snapshots, a_primary_is_not_emptied_after_a_slot_was_taken_without_its_keys, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = start_uneven(2);
+    struct node *target = cluster->nodes[1];
+    int port = node_port(target);
+    cluster_fill(cluster, "{06S}", 10);
+    slotctl_hold(scratch_printf("-p %d reshard --to %d --range 0-19", port, port));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(target));
+    wait_until(20000, cluster_owner_of_slot(cluster, 0) == target);
+    cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("19 of 20 slots were moved"), "%s", slotctl_output);
+}
 
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
