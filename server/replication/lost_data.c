@@ -222,10 +222,12 @@ static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_q
     if (was_empty && end > 0 && end <= question->have->offset && question->have->id[0] &&
         bytes_is(lost_data_find(info, "\nloaded_replid:"), question->have->id))
         return LACK_YES;
-    /* Without a replication ID, the offset is only the file's size. That is too low for a file of
-     * Redis or Valkey, which lacks the PINGs and any commands from before a rewrite. */
-    bool is_proven =
-        lost_data_find(info, "\nloaded_replid:").len > 0 || lost_data_is_clearly_less(answer->keys);
+    /* Unless the file names this node's stream, its offset may only be a count of bytes. That is too
+     * low if Redis or Valkey wrote them, because their files lack the PINGs. */
+    struct bytes id = lost_data_find(info, "\nloaded_replid:");
+    bool is_known = bytes_is(id, question->have->id) || bytes_is(id, question->loaded_id) ||
+                    bytes_is(id, question->history->second_id);
+    bool is_proven = (id.len > 0 && is_known) || lost_data_is_clearly_less(answer->keys);
     return lack == LACK_YES && !(is_recent && is_proven) ? LACK_PERHAPS : lack;
 }
 

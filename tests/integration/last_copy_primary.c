@@ -74,24 +74,42 @@ Test(last_copy_primary, restarted_primary_refuses_a_flush_again_for_a_late_candi
     wait_until(20000, strstr(node_text(primary, "FUNCTION DELETE none"), "CLUSTERDOWN"));
 }
 
-/* The rewritten file is much shorter than the replica's offset, although it has all writes. */
-Test(last_copy_primary, primary_with_the_complete_file_of_redis_is_not_replaced, CASE_TEST)
+/* Returns the keys of the shard after its Redis primary has restarted as slotd. The replica has
+ * missed `command`. */
+static int64_t restart_redis_as_slotd(const char *config, bool rewrites, const char *command)
 {
-    const char *config = "appendonly yes\nappendfsync always\naof-use-rdb-preamble no\n";
     struct cluster *cluster = cluster_start_mixed(1, 1, 1, "%s%s", long_timeout, config);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 20; i++) { /* like a PING, a WAIT is in the stream, but not in the file */
+        node_expect(primary, "OK", "SET k0 %d", i);
+        node_text(primary, "WAIT 1 1000");
+    }
     wait_until(20000, node_in_sync(replica, primary));
-    node_expect(primary, "*", "BGREWRITEAOF");
-    node_wait_aof_rewrite(primary);
+    if (rewrites) {
+        node_expect(primary, "*", "BGREWRITEAOF");
+        node_wait_aof_rewrite(primary);
+    }
     node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
     node_expect(primary, "1", "CLIENT KILL TYPE replica");
-    node_expect(primary, "OK", "SET latest 1");
+    node_expect(primary, "OK", command);
     node_kill(primary);
     node_set_program(primary, server_path());
     node_restart(primary);
     wait_until(20000, node_in_sync(replica, primary) || node_has_role(replica, "master"));
-    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+    return node_integer(replica, "DBSIZE");
+}
+
+Test(last_copy_primary, flush_in_the_append_only_file_of_redis_is_not_undone, CASE_TEST)
+{
+    cr_expect_eq(restart_redis_as_slotd("appendonly yes\n", false, "FLUSHALL"), 0);
+}
+
+/* The rewritten file is much shorter than the replica's offset, although it has all writes. */
+Test(last_copy_primary, primary_with_the_complete_file_of_redis_is_not_replaced, CASE_TEST)
+{
+    const char *config = "appendonly yes\nappendfsync always\naof-use-rdb-preamble no\n";
+    cr_expect_eq(restart_redis_as_slotd(config, true, "SET latest 1"), KEYS + 1);
 }
 
 /* Node 2 is a primary without slots, and node 3 is its replica. */
