@@ -53,7 +53,13 @@ bool plan_repair_save(const struct repair *repair)
             "deletes them: first follow the advice for last-copy");
     if (node != MODEL_NOBODY && !guard_check_save(repair->model, node, repair->error))
         return false;
-    if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
+    bool is_urgent = node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed;
+    if (repair->model->has_uncounted_move && !is_urgent)
+        return error_set(repair->error,
+            "the keys of an earlier slot move can't be counted yet, and this node's RDB file may "
+            "have the last copy of them. Repair the other findings first, or copy that file and "
+            "run BGSAVE yourself");
+    if (is_urgent)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);
     return plan_repair_add_command(repair, PLAN_SAVE);

@@ -139,6 +139,25 @@ Test(console_snapshots, a_primary_is_not_emptied_after_a_slot_was_taken_without_
     cr_expect(slotctl_printed("19 of 20 slots were moved"), "%s", slotctl_output);
 }
 
+/* The second node has received keys, and its snapshot has those that it has sent to the third. */
+Test(console_snapshots, fix_takes_no_snapshot_while_an_unsaved_target_is_down, CASE_TEST)
+{
+    struct cluster *cluster = start_uneven(3);
+    struct node *middle = cluster->nodes[1], *last = cluster->nodes[2];
+    cluster_fill(cluster, "k", 10000);
+    for (int i = 1; i < 3; i++) {
+        node_expect(cluster->nodes[i], "OK", "SAVE");
+        node_expect(cluster->nodes[i], "OK", "ACL SETUSER default -bgsave");
+    }
+    cr_assert_eq(reshard(middle, "0-9"), 0, "%s", slotctl_output);
+    cr_assert_eq(reshard(last, "20-29"), 0, "%s", slotctl_output);
+    node_expect(middle, "OK", "ACL SETUSER default +bgsave");
+    node_kill(last);
+    cr_expect_eq(
+        slotctl("-p %d --yes fix move-unsaved", node_port(middle)), 1, "%s", slotctl_output);
+    cr_expect_eq(node_info_number(middle, "rdb_saves"), 1, "%s", slotctl_output);
+}
+
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");
