@@ -16,7 +16,7 @@ struct model_move move_unsaved_find(const struct model *model, const struct move
     return move;
 }
 
-/* A move that has ended early has not counted the snapshots of its target. */
+/* The record of an interrupted move lacks the number of snapshots, so the current one is stored. */
 static void move_unsaved_count_saves(
     const struct model_node *target, struct move_record_file *file, struct move_record *record)
 {

@@ -98,8 +98,8 @@ static void step_failover_on_old_primary(
         step_done(operation);
 }
 
-/* Losses are found by comparing key counts, but slotctl may not have seen the primary with its
- * latest keys. */
+/* lost_keys_compare reports a loss only if slotctl has seen the primary with clearly more keys. In
+ * the other cases, the takeover itself is reported. */
 static void step_failover_save_loss(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);

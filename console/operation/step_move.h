@@ -169,7 +169,7 @@ struct move_last {
 
 /* See step_move_save.c. */
 struct move_save {
-    bool has_target_saved;   /* with success, when keys_done had its value */
+    bool has_target_saved;   /* its last save in this step has succeeded */
     bool is_pending;         /* no slot is begun meanwhile */
     bool is_final;           /* the node that is saving receives no more slots */
     bool has_ended;          /* all slots have moved */

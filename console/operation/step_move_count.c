@@ -252,6 +252,7 @@ static void step_count_on_info(
         count->record.target_saves =
             guard_count_begun_saves(known, reply_field_number(info, "rdb_saves", -1),
                 reply_field_number(info, "rdb_bgsave_in_progress", 0) > 0);
+        /* A snapshot from before an empty last slot has all keys, so it counts as a later one. */
         count->record.target_saves -=
             count->record.target_saves > 0 && step_move_save_is_current(operation);
         move_record_save_header(count->file, &count->record);

@@ -482,8 +482,8 @@ static bool aof_files_is_newer(const struct aof_files *files, const char *name, 
 }
 
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
- * to "h", so the manifest is damaged if it has an old base but no new one, or an old increment
- * but no old base, or one that is newer than the current files. */
+ * to "h", so the manifest is damaged if it has an old base but no new one, an old increment but no
+ * old base, or an old increment that is newer than the last current file. */
 static bool aof_files_check_history(
     const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {

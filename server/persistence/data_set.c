@@ -565,7 +565,7 @@ static void data_set_note_aof_origin(const struct aof_load_result *result)
     data_set_set_aof_stream(last_file.stream);
     atomic_store(&aof_last_write, last_file.offset + result->last_write);
     /* The commands that follow an empty base are the whole stream, but only if slotd wrote them.
-     * In a cluster, its base either names a shard or has no fields at all. */
+     * In a cluster, a base from slotd either names its shard or has no creation time. */
     bool is_uncounted = last_file.created > 0 && !last_file.names_shard && result->last_write > 0;
     if (last_file.has_offset || (data_set_last_read().keys == 0 && !is_uncounted))
         atomic_store(&aof_offset, last_file.offset + end);
