@@ -27,7 +27,8 @@
  * restarted from an RDB file that predates its election, and so has only a prefix of this stream.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
- * restarted. A flush that no replica has received is recorded in the primary's files.
+ * restarted. A flush that no replica has received is recorded in the primary's files, or shows as
+ * an RDB file without keys at a position that includes every write of this replica.
  *
  * Function libraries are saved like keys. For their sake alone, a primary is replaced only if it
  * has fewer of them, and no keys.
@@ -135,6 +136,7 @@ struct lost_data_answer {
      * known to have had a stream from this process. */
     bool has_other_origin;
     bool predates_election; /* see lost_data_predates_election */
+    bool has_flushed_file;  /* see lost_data_has_flushed_file */
 };
 
 /* Whether Redis or Valkey has an append-only file without a base, whose commands are too short to
@@ -346,6 +348,19 @@ static bool lost_data_predates_election(struct bytes info,
            lost_data_compare(question, end) == LACK_YES && question->sibling_offset <= end;
 }
 
+/* Whether the primary has started from an RDB file that was saved after this node's last write, and
+ * has no keys. */
+static bool lost_data_has_flushed_file(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_answer *answer)
+{
+    return answer->has_restarted && !question->is_elected && answer->loaded == LOADED_RDB &&
+           answer->started_empty &&
+           lost_data_find_number(info, "\nrdb_last_load_keys_expired:") == 0 &&
+           lost_data_is_clearly_less(answer->keys) &&
+           lost_data_has_known_position(info, question) &&
+           lost_data_ends_by(question, lost_data_find_number(info, "\nsecond_repl_offset:") - 1);
+}
+
 /* Whether the primary's process has started without data that this node has. */
 static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer)
@@ -353,7 +368,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     int64_t started = lost_data_find_start(info, answer);
     const char *id = question->have->id;
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
-    if (is_same)
+    if (is_same || answer->has_flushed_file)
         return LACK_NO;
     if (answer->has_other_origin || answer->predates_election)
         return LACK_YES;
@@ -419,6 +434,10 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
                               !bytes_is(origin, own_origin.text) &&
                               lost_data_is_clearly_less(answer.keys);
     answer.predates_election = lost_data_predates_election(info, question, &answer);
+    answer.has_flushed_file = lost_data_has_flushed_file(info, question, &answer);
+    processes->hides_flush =
+        answer.has_flushed_file &&
+        lost_data_find_number(info, "\nsecond_repl_offset:") - 1 <= question->have->offset;
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
@@ -431,8 +450,8 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
         bool may_be_backup =
             (!processes->followed[0] || (answer.has_restarted && answer.loaded == LOADED_AOF)) &&
             lost_data_is_clearly_less(answer.keys);
-        return (has_keys || libraries_count() > 0) &&
-                       (may_be_backup || !lost_data_is_contained(info, question))
+        return (has_keys || libraries_count() > 0) && (may_be_backup || processes->hides_flush ||
+                                                          !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
                    : LOST_DATA_NONE;
     }
@@ -511,7 +530,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int64_t len;
     *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
-    processes->is_replica = false;
+    processes->is_replica = processes->hides_flush = false;
     processes->asked[0] = '\0';
     bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok)

@@ -40,6 +40,10 @@ struct lost_data_processes {
     int64_t asked_ms, followed_ms;
     /* The process that was asked last has documents or a JSON module, or has refused INFO. */
     bool may_have_json;
+    /* That process has loaded the file of a FLUSHALL that this node has missed. Redis and Valkey
+     * save it with the offset from before the flush, so a partial resynchronization would keep the
+     * keys here. */
+    bool hides_flush;
     bool is_slotd;           /* the process that was asked last */
     bool is_replica;         /* the process that was asked last has a primary of its own */
     int64_t offset;          /* its replication offset; valid if is_replica */

@@ -76,7 +76,8 @@ Test(last_copy_primary, restarted_primary_refuses_a_flush_again_for_a_late_candi
 
 /* Returns the keys of the shard after its Redis primary has restarted as slotd. The replica has
  * missed `command`. */
-static int64_t restart_redis_as_slotd(const char *config, bool rewrites, const char *command)
+static int64_t restart_redis_as(
+    const char *program, const char *config, bool rewrites, const char *command)
 {
     struct cluster *cluster = cluster_start_mixed(1, 1, 1, "%s%s", long_timeout, config);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
@@ -94,7 +95,8 @@ static int64_t restart_redis_as_slotd(const char *config, bool rewrites, const c
     node_expect(primary, "1", "CLIENT KILL TYPE replica");
     node_expect(primary, "OK", command);
     node_kill(primary);
-    node_set_program(primary, server_path());
+    if (program != NULL)
+        node_set_program(primary, program);
     node_restart(primary);
     wait_until(20000, node_in_sync(replica, primary) || node_has_role(replica, "master"));
     return node_integer(replica, "DBSIZE");
@@ -102,14 +104,24 @@ static int64_t restart_redis_as_slotd(const char *config, bool rewrites, const c
 
 Test(last_copy_primary, flush_in_the_append_only_file_of_redis_is_not_undone, CASE_TEST)
 {
-    cr_expect_eq(restart_redis_as_slotd("appendonly yes\n", false, "FLUSHALL"), 0);
+    cr_expect_eq(restart_redis_as(server_path(), "appendonly yes\n", false, "FLUSHALL"), 0);
+}
+
+Test(last_copy_primary, flush_in_the_rdb_file_of_redis_is_not_undone, CASE_TEST)
+{
+    cr_expect_eq(restart_redis_as(server_path(), "save 3600 1\n", false, "FLUSHALL"), 0);
+}
+
+Test(last_copy_primary, flush_in_the_rdb_file_of_redis_reaches_the_replica, CASE_TEST)
+{
+    cr_expect_eq(restart_redis_as(NULL, "save 3600 1\n", false, "FLUSHALL"), 0);
 }
 
 /* The rewritten file is much shorter than the replica's offset, although it has all writes. */
 Test(last_copy_primary, primary_with_the_complete_file_of_redis_is_not_replaced, CASE_TEST)
 {
     const char *config = "appendonly yes\nappendfsync always\naof-use-rdb-preamble no\n";
-    cr_expect_eq(restart_redis_as_slotd(config, true, "SET latest 1"), KEYS + 1);
+    cr_expect_eq(restart_redis_as(server_path(), config, true, "SET latest 1"), KEYS + 1);
 }
 
 /* Node 2 is a primary without slots, and node 3 is its replica. */

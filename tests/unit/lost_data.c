@@ -70,6 +70,7 @@ Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
     cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME);
     cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
     cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:5042"), LOST_DATA_NONE);
+    cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:5001"), LOST_DATA_LATE);
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
 }
 
