@@ -291,7 +291,6 @@ struct aof_listing {
     struct aof_part {
         char name[AOF_NAME_MAX + 1];
         int64_t size;
-        struct timespec modified;
     } * parts; /* owned; those of this node */
     size_t count, capacity;
     char foreign[AOF_NAME_MAX + 1]; /* an increment of another node; empty: there is none */
@@ -312,7 +311,7 @@ static bool aof_files_list_entry(const struct aof_files *files, const char *name
                aof_files_error(files, name, "cannot read the size of the file", error);
     MEMORY_RESERVE(listing->parts, listing->capacity, listing->count + 1);
     struct aof_part *part = &listing->parts[listing->count++];
-    *part = (struct aof_part){ .size = status.st_size, .modified = status.st_mtim };
+    *part = (struct aof_part){ .size = status.st_size };
     snprintf(part->name, sizeof part->name, "%s", name);
     return true;
 }
@@ -393,12 +392,12 @@ static const struct aof_part *aof_files_find_later(const struct aof_files *files
 }
 
 static bool aof_files_may_be_newer(
-    const struct aof_files *files, const struct aof_part *part, const char *other)
+    const struct aof_files *files, const char *name, const char *other)
 {
-    struct stat status;
-    if (fstatat(files->fd, other, &status, 0) != 0)
+    struct stat own, its;
+    if (fstatat(files->fd, name, &own, 0) != 0 || fstatat(files->fd, other, &its, 0) != 0)
         return errno != ENOENT;
-    struct timespec a = part->modified, b = status.st_mtim;
+    struct timespec a = own.st_mtim, b = its.st_mtim;
     return a.tv_sec != b.tv_sec ? a.tv_sec > b.tv_sec : a.tv_nsec > b.tv_nsec;
 }
 
@@ -418,7 +417,8 @@ static const struct aof_part *aof_files_find_skipped(const struct aof_files *fil
             const struct aof_part *part = aof_files_find_unlisted(listing, manifest, name);
             if (part == NULL)
                 break;
-            if (part->size > 0 && (base == NULL || aof_files_may_be_newer(files, part, base->name)))
+            if (part->size > 0 &&
+                (base == NULL || aof_files_may_be_newer(files, part->name, base->name)))
                 return part;
         }
         base = NULL;
@@ -474,13 +474,6 @@ static bool aof_files_check_complete(const struct aof_files *files,
                files->dirname, part->name, files->filename);
 }
 
-static bool aof_files_is_newer(const struct aof_files *files, const char *name, const char *other)
-{
-    struct stat status;
-    return fstatat(files->fd, name, &status, 0) == 0 &&
-           aof_files_may_be_newer(files, &(struct aof_part){ .modified = status.st_mtim }, other);
-}
-
 /* Files become history when a rewrite has replaced them, and are then deleted. One bit changes "i"
  * to "h", so the manifest is damaged if it has an old base but no new one, an old increment but no
  * old base, or an old increment that is newer than the last current file. */
@@ -497,7 +490,7 @@ static bool aof_files_check_history(
     if (last == NULL)
         last = aof_manifest_base(manifest);
     bool is_newest = increment != NULL && last != NULL && last->seq <= increment->seq &&
-                     aof_files_is_newer(files, increment->name, last->name);
+                     aof_files_may_be_newer(files, increment->name, last->name);
     const struct aof_file *orphan = base == NULL || is_newest             ? increment
                                     : aof_manifest_base(manifest) == NULL ? base
                                                                           : NULL;
