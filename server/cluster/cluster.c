@@ -253,7 +253,7 @@ bool cluster_is_primary(const struct cluster *cluster)
 
 bool cluster_awaits_replica(const struct cluster *cluster)
 {
-    return cluster->health.refuses_writes;
+    return cluster->health.awaits_replica;
 }
 
 bool cluster_is_ok(const struct cluster *cluster)

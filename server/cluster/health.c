@@ -40,8 +40,8 @@ static void health_update_refusal(struct cluster *cluster)
 {
     bool refuses = cluster->health.had_replicas && node_votes(cluster->myself) &&
                    health_awaits_replica(cluster);
-    cluster->revision += refuses != cluster->health.refuses_writes;
-    cluster->health.refuses_writes = refuses;
+    cluster->revision += refuses != cluster->health.awaits_replica;
+    cluster->health.awaits_replica = refuses;
 }
 
 void health_start(struct cluster *cluster)

@@ -15,7 +15,7 @@ struct health {
     int64_t sync_delay_end;  /* nor does it send snapshots until then */
     bool delays_syncs;       /* as of the last check */
     bool had_replicas;       /* at the start, its shard had other nodes */
-    bool refuses_writes;     /* cluster_awaits_replica, as of the last check */
+    bool awaits_replica;     /* cluster_awaits_replica, as of the last check */
     int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
     int64_t successor_end;   /* until then it waits for its successor to take its last slots */
     unsigned size;           /* primaries with slots: those that vote */
