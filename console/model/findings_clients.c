@@ -28,8 +28,7 @@ static void findings_add_full(
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
     finding_advise(finding,
         "close some client connections: slotctl can't connect to raise maxclients. If a "
-        "dashboard is still connected, select this problem there and press Enter; "
-        ":fix needs a new connection");
+        "dashboard is still connected, repair it there");
     recovery_backup_advise_first(finding, model, node);
     findings_mark_rejecting(finding);
 }

@@ -39,6 +39,9 @@ void action_quit(struct tui *tui);
 
 /* Says what the problem means and what can be done about it, and plans the repair. */
 void action_show_problem(struct tui *tui, const struct finding *finding);
+/* `slotctl fix` can't connect to a node that has reached maxclients. If the dashboard can repair
+ * that over its own connection, opens that problem and returns true. */
+bool action_show_full_node(struct tui *tui);
 
 /* Pages of text: details of a node; keys and commands. */
 void action_show_node(struct tui *tui, int node);

@@ -109,6 +109,12 @@ static void action_stop(struct tui *tui, void *context, int value)
         tui_quit(tui);
 }
 
+static void action_update_cancel(const struct tui *tui, struct choice_dialog *dialog, void *context)
+{
+    if (tasks_running(tui->tasks) == NULL)
+        choice_dialog_set_warning(dialog, "It has ended meanwhile, so there is nothing to cancel.");
+}
+
 void action_cancel(struct tui *tui)
 {
     struct choice_dialog *dialog = choice_dialog_new("Cancel the operation?");
@@ -119,6 +125,7 @@ void action_cancel(struct tui *tui)
             "progress are finished or rolled back.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Let it continue");
     choice_dialog_add_row(dialog, ANSWER_STOP, -1, "Cancel it");
+    choice_dialog_set_update(dialog, action_update_cancel);
     choice_dialog_open(tui, dialog, action_stop, NULL);
 }
 
@@ -143,6 +150,8 @@ static void action_end(struct tui *tui)
         dialog, "It runs in this dashboard, so it can't continue after you quit.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Stay");
     choice_dialog_add_row(dialog, ANSWER_STOP_AND_LEAVE, -1, "Cancel it, then quit");
+    if (operates && command == NULL)
+        choice_dialog_set_update(dialog, action_update_cancel);
     choice_dialog_open(tui, dialog, action_stop, NULL);
 }
 

@@ -287,3 +287,19 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     choice_dialog_set_update(dialog, action_update_problem);
     choice_dialog_open(tui, dialog, action_take_repair, request);
 }
+
+bool action_show_full_node(struct tui *tui)
+{
+    const struct model *model = tui->model;
+    for (size_t i = 0; i < model->findings.count; i++) {
+        const struct finding *finding = model->findings.items[i];
+        int node = model_find_id(model, &finding->node);
+        if (finding->repair == REPAIR_MAXCLIENTS && node != MODEL_NOBODY &&
+            model_node_count_connections(model->nodes[node]) >=
+                model->nodes[node]->figures.clients_max) {
+            action_show_problem(tui, finding);
+            return true;
+        }
+    }
+    return false;
+}

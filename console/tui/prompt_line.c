@@ -9,6 +9,7 @@
 #include "common/memory.h"
 #include "common/words.h"
 #include "console/client/secret_words.h"
+#include "console/tui/action.h"
 #include "console/tui/app.h"
 #include "console/tui/page.h"
 #include "console/tui/program.h"
@@ -332,6 +333,22 @@ static bool prompt_line_runs_redis(const struct prompt_line *line)
            (line->owner == OWNER_SLOTCTL && bytes_is(line->words.items[0], "batch"));
 }
 
+/* Whether the line is a `fix` of everything, or one that names the finding about maxclients. */
+static bool prompt_line_fixes_clients(const struct words *words)
+{
+    size_t named = 1;
+    for (size_t i = 1; i < words->count; i++)
+        named +=
+            bytes_is(words->items[i], "clients-nearly-full") || bytes_is(words->items[i], "--yes");
+    return bytes_is(words->items[0], "fix") && named == words->count;
+}
+
+static void prompt_line_run_slotctl(struct tui *tui, const struct words *words)
+{
+    if (!prompt_line_fixes_clients(words) || !action_show_full_node(tui))
+        program_run(tui, words->items, words->count);
+}
+
 void prompt_line_run(struct tui *tui, const char *text)
 {
     struct prompt_line line;
@@ -349,7 +366,7 @@ void prompt_line_run(struct tui *tui, const char *text)
         const struct prompt_command *command = line.command;
         const struct words *words = &line.words;
         if (line.owner == OWNER_SLOTCTL)
-            program_run(tui, words->items, words->count);
+            prompt_line_run_slotctl(tui, words);
         else if (line.owner == OWNER_REDIS)
             prompt_line_run_redis(tui, words);
         else if (line.owner == OWNER_NOBODY)

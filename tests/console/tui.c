@@ -311,6 +311,8 @@ Test(tui, repairs_a_node_that_has_reached_maxclients, VARIANT_TEST)
     cr_assert_neq(slotctl("-p %d exec PING", node_port(node)), 0, "%s", slotctl_output);
     terminal_wait(terminal, SHOW_MS, "maxclients is 5");
     press(terminal, "Enter", "Repair it");
+    press_away(terminal, "Escape", "Repair it");
+    press(terminal, ": f i x Enter", "Repair it");
     press(terminal, "Enter", "Repair plan");
     press(terminal, "Enter", "done in ");
     cr_expect_eq(slotctl("-p %d exec PING", node_port(node)), 0, "%s", slotctl_output);
@@ -382,6 +384,19 @@ Test(tui, pauses_and_cancels_a_reshard)
     wait_until(OPERATION_MS, cluster_is_healthy(cluster));
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 5 * KEYS), 0);
     quit(terminal);
+}
+
+Test(tui, question_about_cancelling_says_that_the_operation_has_ended, VARIANT_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    cluster_fill(cluster, "key:", 5 * KEYS);
+    struct terminal *terminal = open_map(cluster, 80, 24, "");
+    terminal_press(terminal, "'*'");
+    plan_reshard(terminal, "Enter");
+    press(terminal, "Enter p", "paused");
+    press(terminal, "p x", "Cancel the operation?");
+    terminal_wait(terminal, OPERATION_MS, "nothing to cancel");
+    terminal_end(terminal);
 }
 
 Test(tui, shows_that_a_move_has_failed_during_a_pause)
