@@ -160,7 +160,7 @@ enum move_verdict move_record_judge(
     format_keys(&keys, shortfall->keys);
     if (shortfall->has_restarted) {
         error_set(text,
-            "%s restarted during the move, and doesn't have all the keys that %s sent; "
+            "%s has restarted since the move began, and doesn't have all the keys that %s sent; "
             "they may also have expired or been deleted",
             target, source);
     } else if (shortfall->is_disowned || record->is_disowned) {

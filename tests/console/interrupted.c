@@ -634,7 +634,7 @@ static void expect_restart_to_be_reported(
 
 Test(console_interrupted, a_move_fails_if_its_target_restarts_without_the_keys, VARIANT_TEST)
 {
-    expect_restart_to_be_reported(1, "keys", SIGSTOP, "restarted during the move");
+    expect_restart_to_be_reported(1, "keys", SIGSTOP, "restarted since the move began");
 }
 
 Test(console_interrupted, a_move_fails_if_its_source_restarts_without_the_keys, CASE_TEST)

@@ -203,7 +203,7 @@ Test(move_counts, check_reports_the_loss_in_a_finished_move_of_a_killed_drain, L
     node_restart(target);
     cluster_wait_ok(cluster, 30000);
     slotctl("-p %d check", port);
-    cr_expect(slotctl_printed("restarted during the move"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("restarted since the move began"), "%s", slotctl_output);
 }
 
 Test(move_counts, the_counts_of_a_drain_outlast_a_failover_of_its_source, LONG_TEST)

@@ -107,7 +107,7 @@ static void a_snapshot_from_the_middle_of_a_move_does_not_count(void)
     node_kill(target);
     node_restart(target);
     cr_expect(wait_for(30000, (slotctl("%s --json check", options),
-                                  slotctl_printed("restarted during the move"))),
+                                  slotctl_printed("restarted since the move began"))),
         "%s", slotctl_output);
 }
 TEST_BOTH(console_snapshots, a_snapshot_from_the_middle_of_a_move_does_not_count, LONG_TEST)
