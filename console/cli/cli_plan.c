@@ -11,6 +11,7 @@
 #include "console/model/baseline.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
@@ -229,7 +230,7 @@ void cli_plan_warn_of_unsaved(struct cli *cli)
 {
     const struct model *model = cli->model;
     for (int i = 0; i < (int)model->node_count && model->open == 0; i++)
-        if (model->nodes[i]->unsaved_move.keys > 0)
+        if (model->nodes[i]->unsaved_move.keys > 0 && !guard_has_standby(model, i))
             cli_announce(cli,
                 "warning: %s may not have saved the keys that it has received; see slotctl check",
                 finding_node_name(model, i).text);

@@ -371,21 +371,6 @@ static void findings_find_last_seen(
     }
 }
 
-/* Whether a replica would take over if the primary came back without its data. */
-static bool findings_has_holder(const struct model *model, int primary)
-{
-    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
-    unsigned count = model_shard_replicas(model, shard, replicas);
-    for (unsigned r = 0; r < count; r++) {
-        const struct model_node *replica = model->nodes[replicas[r]];
-        if (recovery_notices_empty_primary(replica) && !model_node_is_lost(replica) &&
-            !replica->no_failover &&
-            recovery_find(model, primary, replicas[r]).copy == RECOVERY_FULL_COPY)
-            return true;
-    }
-    return false;
-}
-
 /* CONFIG SET has enabled the append-only file, and nothing else saves the keys. */
 static void findings_add_temporary_aof(
     const struct finding_row *row, const struct model *model, struct findings *findings, int index)
@@ -447,7 +432,7 @@ static void findings_find_unsaved(
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
             node->figures.keys <= 0 ||
             !(is_uncertain || is_stale || is_temporary || recovery_saves_nothing(node)) ||
-            (!is_stale && findings_has_holder(model, i)))
+            (!is_stale && guard_has_standby(model, i)))
             continue;
         if (is_stale) {
             findings_add_stale_aof(row, model, findings, i);
@@ -496,7 +481,7 @@ static void findings_find_no_snapshot(
                             node->figures.unsaved_changes >= node->figures.keys;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
             node->figures.keys <= 0 || node->figures.loading || !(has_none || may_be_empty) ||
-            findings_has_holder(model, i))
+            guard_has_standby(model, i))
             continue;
         struct finding *finding =
             finding_add(findings, row, model, i, "%s could lose %s in a %s: %s",
@@ -521,14 +506,15 @@ static void findings_find_unsaved_moves(
     for (int i = 0; i < (int)model->node_count && model->open == 0; i++) {
         const struct model_node *node = model->nodes[i];
         if (!finding_has_figures(node) || model_node_is_migrating(node) ||
-            !guard_is_move_unsaved(model, i, &node->unsaved_move) || findings_has_holder(model, i))
+            !guard_is_move_unsaved(model, i, &node->unsaved_move) || guard_has_standby(model, i))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
             "%s could lose up to %s in a crash: its last RDB snapshot may predate a slot move",
             finding_node_name(model, i).text,
             format_keys(&keys, MIN(node->unsaved_move.keys, node->figures.keys)));
         finding->once = true; /* never "resolved": it also ends if the keys are lost */
-        if (guard_check_extra_save(model, i, &refusal))
+        if (guard_check_extra_save(model, i, &refusal) &&
+            guard_check_repair_save(model, i, &refusal))
             finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
         else
             finding_advise(finding, "%s", refusal.text);

@@ -3,6 +3,7 @@
 
 #include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/load_sample.h"
 #include "console/model/model.h"
 #include "console/model/ping_sample.h"
@@ -116,6 +117,7 @@ static void findings_find_old_saves(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     struct format age, changes;
+    struct error refusal;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         const struct model_figures *figures = &node->figures;
@@ -130,6 +132,8 @@ static void findings_find_old_saves(
             finding_node_name(model, i).text, format_duration(&age, seconds * 1000),
             format_count(&changes, figures->unsaved_changes));
         finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
+        if (!guard_check_repair_save(model, i, &refusal))
+            finding_advise(finding, "%s", refusal.text);
     }
 }
 

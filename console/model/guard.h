@@ -103,6 +103,8 @@ struct guard_files guard_find_files(const struct model *model, int replica);
 /* For a reset, in addition to GUARD_DISCARD: fails if the replica is running, and the other nodes
  * are configured to save, but haven't succeeded yet. */
 bool guard_check_files(const struct model *model, int replica, struct error *error);
+/* Whether a replica would take over if the primary came back without its data. */
+bool guard_has_standby(const struct model *model, int primary);
 /* Whether the node would restart from its last snapshot. */
 bool guard_relies_on_snapshots(const struct model *model, int index);
 /* How many snapshots the node has begun, from its rdb_saves (-1: not known) and
@@ -115,6 +117,9 @@ bool guard_is_move_unsaved(const struct model *model, int index, const struct mo
 bool guard_has_unknown_save_rules(const struct model *model, int index);
 /* guard_check_save for a snapshot that is only a precaution. It fails while any loss is reported. */
 bool guard_check_extra_save(const struct model *model, int index, struct error *error);
+/* guard_check_save for the snapshot of a repair. Unless saving has failed, it also fails while the
+ * keys of a move are uncounted. */
+bool guard_check_repair_save(const struct model *model, int index, struct error *error);
 /* Whether the replica should save before a planned failover: its snapshot may be older than the
  * files of its primary, which would copy that snapshot after a crash and restart of the replica. */
 bool guard_saves_successor(const struct model *model, int replica);

@@ -51,6 +51,20 @@ bool guard_check_files(const struct model *model, int replica, struct error *err
                    : "is rewriting its append-only file. Try again when it has finished");
 }
 
+bool guard_has_standby(const struct model *model, int primary)
+{
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
+    unsigned count = model_shard_replicas(model, shard, replicas);
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *replica = model->nodes[replicas[r]];
+        if (recovery_notices_empty_primary(replica) && !model_node_is_lost(replica) &&
+            !replica->no_failover &&
+            recovery_find(model, primary, replicas[r]).copy == RECOVERY_FULL_COPY)
+            return true;
+    }
+    return false;
+}
+
 bool guard_relies_on_snapshots(const struct model *model, int index)
 {
     return model_node_saving_at_restart(model->nodes[index]) == MODEL_SAVES_RDB;
@@ -93,6 +107,23 @@ bool guard_check_extra_save(const struct model *model, int index, struct error *
                 "keys are missing, and BGSAVE could overwrite their last copy. Copy the RDB files "
                 "of all nodes, and then run slotctl check --dismiss");
     return guard_check_save(model, index, error);
+}
+
+bool guard_check_repair_save(const struct model *model, int index, struct error *error)
+{
+    int primary = model->nodes[index]->replica ? guard_primary_of(model, index) : index;
+    if (primary != MODEL_NOBODY && recovery_find_last_copy(model, primary) != MODEL_NOBODY)
+        return error_set(error,
+            "a replica has the last copy of this shard's keys. A save could "
+            "overwrite an older file that has them, too, or allow the sync that "
+            "deletes them: first follow the advice for last-copy");
+    return guard_check_save(model, index, error) &&
+           (!model->has_uncounted_move || model->nodes[index]->figures.save_failed ||
+               error_set(error, "the keys of an earlier slot move can't be counted yet, and this "
+                                "node's RDB file may "
+                                "have the last copy of them. Repair the other findings first, or "
+                                "copy that file and "
+                                "run BGSAVE yourself"));
 }
 
 /* A node that hasn't saved yet reports its start as the time of its last save. */

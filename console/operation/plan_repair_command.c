@@ -45,21 +45,9 @@ bool plan_repair_kill(const struct repair *repair)
 bool plan_repair_save(const struct repair *repair)
 {
     int node = model_find_id(repair->model, &repair->finding->node);
-    int primary = node != MODEL_NOBODY ? plan_primary_of(repair->model, node) : MODEL_NOBODY;
-    if (primary != MODEL_NOBODY && recovery_find_last_copy(repair->model, primary) != MODEL_NOBODY)
-        return error_set(repair->error,
-            "a replica has the last copy of this shard's keys. A save could "
-            "overwrite an older file that has them, too, or allow the sync that "
-            "deletes them: first follow the advice for last-copy");
-    if (node != MODEL_NOBODY && !guard_check_save(repair->model, node, repair->error))
+    if (node != MODEL_NOBODY && !guard_check_repair_save(repair->model, node, repair->error))
         return false;
-    bool is_urgent = node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed;
-    if (repair->model->has_uncounted_move && !is_urgent)
-        return error_set(repair->error,
-            "the keys of an earlier slot move can't be counted yet, and this node's RDB file may "
-            "have the last copy of them. Repair the other findings first, or copy that file and "
-            "run BGSAVE yourself");
-    if (is_urgent)
+    if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
         plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);
     return plan_repair_add_command(repair, PLAN_SAVE);
