@@ -55,6 +55,20 @@ Test(cluster_command_slots, setslot_moves_a_slot_as_redis_cli_does)
     sim_free(sim);
 }
 
+/* As when two redis-cli take slots from the same node. The second target would get no keys. */
+Test(cluster_command_slots, a_slot_migrates_to_one_node_at_a_time)
+{
+    struct sim *sim = sim_create_formed(3, 3, 11);
+    struct error error = { "" };
+    for (int i = 0; i < 2; i++)
+        cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 1, &error), "%s", error.text);
+    cr_assert_not(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 2, &error));
+    cr_assert_not_null(strstr(error.text, "already migrating"), "%s", error.text);
+    cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_STABLE, 0, &error), "%s", error.text);
+    cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 2, &error), "%s", error.text);
+    sim_free(sim);
+}
+
 /* As `fix` did with the slots of a primary that the others had forgotten. */
 Test(cluster_command_slots, a_node_keeps_the_keys_of_slots_that_went_to_a_stranger)
 {
