@@ -82,6 +82,7 @@ struct cluster_replication {
     /* A primary that has just started: its files have the data of any snapshot with at most this
      * snapshot_offset. 0: it has loaded none, or that isn't known. */
     uint64_t loaded_offset;
+    bool is_provisional; /* its data goes back to a start without the data of its shard */
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
     bool is_stopping;         /* a shutdown is under way */

@@ -48,7 +48,7 @@ enum { REFUSALS = 3, SPREAD = 300 /* ms */ };
 void crash_detection_link_up(struct cluster_node *node)
 {
     node->refusals.count = 0;
-    node->refusals.crashed = false;
+    node->refusals.crashed = node->refusals.is_refusing = false;
 }
 
 void crash_detection_pong_received(struct cluster_node *node)
@@ -102,6 +102,7 @@ static void crash_detection_ask_replicas(
 void crash_detection_connection_refused(struct cluster *cluster, struct cluster_node *node)
 {
     struct refusals *refusals = &node->refusals;
+    refusals->is_refusing = true;
     if (node_has(node, NODE_HANDSHAKE | NODE_NO_ADDRESS) || !refusals->was_up ||
         !refusals->closed || node->inbound != NULL || refusals->crashed)
         return;

@@ -12,7 +12,9 @@
  * even those that are flagged as failed: after a restart, such flags are outdated. A replica
  * that has more data takes its place instead, and would lack the writes of that time. So it also
  * waits for as long as such a replica asks for votes, which may be long: other primaries may still
- * be down, and Redis refuses for two node timeouts after an earlier failover.
+ * be down, and Redis refuses for two node timeouts after an earlier failover. If it has started
+ * without its data, it waits a whole node timeout for a replica whose process may be running: that
+ * replica may only be stalled or cut off.
  *
  * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
  * offset would not show that it has less. With several replicas, snapshots are also refused just
@@ -49,6 +51,8 @@ void health_start(struct cluster *cluster)
     bool alone = cluster->nodes.count == 1;
     cluster->health.start_delay_end = cluster->now + (alone ? 0 : DELAY);
     cluster->health.starting = true;
+    bool is_empty = cluster->host.replication(cluster->host.context).is_provisional;
+    cluster->health.empty_delay_end = is_empty ? cluster->now + cluster->config.node_timeout : 0;
     unsigned replicas = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++)
         replicas += cluster->nodes.items[i]->primary == cluster->myself;
@@ -121,14 +125,21 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
+/* The time at which this primary stops waiting for the node to ask for a synchronization. */
+static int64_t health_find_wait_end(const struct cluster *cluster, const struct cluster_node *node)
+{
+    int64_t end = cluster->health.start_delay_end + REPLICA_DELAY;
+    bool may_run = !node->refusals.is_refusing && !node_has(node, NODE_NO_ADDRESS);
+    return may_run && cluster->health.empty_delay_end > end ? cluster->health.empty_delay_end : end;
+}
+
 bool health_awaits_replica(const struct cluster *cluster)
 {
-    if (!cluster->health.starting ||
-        cluster->now >= cluster->health.start_delay_end + REPLICA_DELAY)
-        return false;
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
+    for (size_t i = 0; cluster->health.starting && i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (health_is_in_shard(cluster, node) && !cluster_has_replica(cluster, node, false))
+        if (health_is_in_shard(cluster, node) &&
+            cluster->now < health_find_wait_end(cluster, node) &&
+            !cluster_has_replica(cluster, node, false))
             return true;
     }
     return false;
@@ -139,7 +150,7 @@ bool health_awaits_replica(const struct cluster *cluster)
 bool health_may_hand_over(const struct cluster *cluster)
 {
     if (cluster->now >= cluster->health.start_delay_end + REPLICA_DELAY + CLUSTER_FAILOVER_TIMEOUT)
-        return true;
+        return !health_awaits_replica(cluster);
     uint64_t offset = cluster->host.replication(cluster->host.context).offset;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];

@@ -20,10 +20,11 @@ struct failure_report {
 /* Connections that a node's host has refused in a row: see crash_detection.c. */
 struct refusals {
     unsigned count;
-    int64_t first; /* time of the first refusal */
-    bool was_up;   /* the node has answered since this process started */
-    bool closed;   /* it has closed a link, and sent nothing since */
-    bool crashed;  /* the node counts as crashed, until a link to it is up again */
+    int64_t first;    /* time of the first refusal */
+    bool was_up;      /* the node has answered since this process started */
+    bool closed;      /* it has closed a link, and sent nothing since */
+    bool is_refusing; /* it has refused a connection, and accepted none since */
+    bool crashed;     /* the node counts as crashed, until a link to it is up again */
 };
 
 struct cluster_node {

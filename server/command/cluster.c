@@ -9,11 +9,13 @@
 #include "server/command/flush.h"
 #include "server/command/slot_migration.h"
 #include "server/config/config.h"
+#include "server/dispatch/admission.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_scan.h"
 #include "server/migration/job_watch.h"
 #include "server/replication/replication.h"
 #include "server/request/command_rows.h"
+#include "server/request/condition.h"
 #include "server/request/help.h"
 
 /* The view of the cluster, to be released. NULL: this node is not in a cluster, and the error is in
@@ -101,6 +103,20 @@ static void cluster_command_replicas(struct call *call)
 
 /* ---- Keys of a slot ---- */
 
+/* A tool that finds no keys in a migrating slot gives it to the target. But a primary that has just
+ * restarted may lack keys that its replica has. */
+static bool cluster_command_check_keys_known(struct call *call, struct slot *slot)
+{
+    if (!(condition_all() & CONDITION_AWAITS_REPLICA))
+        return true;
+    call_lock_slot(call, slot);
+    bool is_migrating = slot->serving == SLOT_MIGRATING;
+    call_unlock_slot(call, slot);
+    if (is_migrating)
+        reply_error(call->reply, ADMISSION_AWAITS_REPLICA);
+    return !is_migrating;
+}
+
 static void cluster_command_countkeysinslot(struct call *call)
 {
     int64_t number;
@@ -111,6 +127,8 @@ static void cluster_command_countkeysinslot(struct call *call)
         return;
     }
     struct slot *slot = store_slot(call->store, call->database, (unsigned)number);
+    if (!cluster_command_check_keys_known(call, slot))
+        return;
     call_lock_slot(call, slot);
     reply_integer(call->reply, store_visible_keys(slot));
     call_unlock_slot(call, slot);
@@ -129,6 +147,8 @@ static void cluster_command_getkeysinslot(struct call *call)
         return;
     }
     struct slot *slot = store_slot(call->store, call->database, (unsigned)number);
+    if (!cluster_command_check_keys_known(call, slot))
+        return;
     struct reply_mark mark = reply_deferred(call->reply);
     struct slot_scan scan = { 0 };
     int64_t count = 0;

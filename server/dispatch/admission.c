@@ -46,7 +46,7 @@ const char *admission_refusal_under(
     if (conditions & CONDITION_LOADING && !(flags & CMD_LOADING))
         return "LOADING Redis is loading the dataset in memory";
     if (conditions & CONDITION_AWAITS_REPLICA && flags & CMD_WRITE && !replica)
-        return "CLUSTERDOWN The primary has just restarted, and is waiting for its replicas";
+        return ADMISSION_AWAITS_REPLICA;
     return NULL;
 }
 

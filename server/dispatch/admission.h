@@ -13,6 +13,8 @@ bool admission_needs_password(const struct session *session);
  * error is in the reply. */
 bool admission_is_acceptable(const struct request *request, struct session *session);
 
+#define ADMISSION_AWAITS_REPLICA                                                                   \
+    "CLUSTERDOWN The primary has just restarted, and is waiting for its replicas"
 #define ADMISSION_READONLY "READONLY You can't write against a read only replica."
 
 /* The error if a command with these flags may not run under these conditions (LOADING, READONLY,

@@ -158,11 +158,15 @@ static bool persistence_has_served(void)
     return has_served;
 }
 
-static _Atomic uint64_t early_changes; /* from before it served; written by worker 0 */
+/* Written by worker 0: the changes from before it served, and when that began (monotonic; 0: not yet). */
+static _Atomic uint64_t early_changes;
+static _Atomic int64_t serving_since_ms;
 
-static void persistence_count_early_changes(void)
+static void persistence_watch_start(void)
 {
     uint64_t changes = rdb_save_figures().changes_since_load;
+    if (atomic_load(&serving_since_ms) == 0 && persistence_has_served())
+        atomic_store(&serving_since_ms, clock_monotonic_ms());
     if (condition_all() & CONDITION_REPLICA)
         atomic_store(&early_changes, 0);
     else if (!persistence_has_served())
@@ -179,7 +183,7 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 {
     if (condition_all() & CONDITION_LOADING)
         return;
-    persistence_count_early_changes();
+    persistence_watch_start();
     condition_set(CONDITION_AOF_FAILING, aof_errno(aof) != 0 || aof_lacks_data(aof));
     aof_switch_retry_if_due();
     int64_t lag = aof_is_on(aof) ? aof_lag(aof) : 0;
@@ -402,6 +406,9 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "loaded_flush_time:%lld\r\n", (long long)data_set_flushed_ms());
     buffer_printf(
         out, "changes_since_load:%llu\r\n", (unsigned long long)persistence_count_served_changes());
+    int64_t since = atomic_load(&serving_since_ms);
+    buffer_printf(out, "serving_seconds:%lld\r\n",
+        (long long)(since > 0 ? (clock_monotonic_ms() - since) / 1000 : 0));
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");

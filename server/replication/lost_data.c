@@ -126,6 +126,8 @@ enum loaded { LOADED_NOTHING, LOADED_RDB, LOADED_AOF, LOADED_ALL };
 /* What INFO of the primary says. */
 struct lost_data_answer {
     int64_t uptime; /* seconds */
+    int64_t
+        served; /* the same, but without the time for which an empty slotd waited for replicas */
     uint64_t keys;
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
@@ -400,7 +402,7 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
            ((answer->started_empty || answer->has_other_origin) &&
-               answer->uptime <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
+               answer->served <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
 static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
@@ -429,6 +431,9 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
                                lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") == 0);
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
+    answer.served = answer.uptime;
+    if (origin.len > 0)
+        number_parse(lost_data_find(info, "\nserving_seconds:"), &answer.served);
     struct node_id own_origin = data_set_origin();
     answer.has_other_origin = (!processes->followed[0] || answer.has_restarted) && origin.len > 0 &&
                               !bytes_is(origin, own_origin.text) &&
@@ -465,7 +470,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     if (!was_shown && !lost_data_can_replace(question, processes, &answer))
         return LOST_DATA_LATE;
     memcpy(processes->lacking, processes->asked, sizeof processes->lacking);
-    return answer.uptime > LOST_DATA_REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES
+    return answer.served > LOST_DATA_REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES
                                                                         : LOST_DATA_SOME;
 }
 

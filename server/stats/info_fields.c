@@ -115,6 +115,7 @@ static const struct field persistence[] = {
     { "loaded_keys", NULL },
     { "loaded_flush_time", NULL },
     { "changes_since_load", NULL },
+    { "serving_seconds", NULL },
     { "provisional_origin", NULL },
     { "data_origin", NULL },
     { "aof_enabled_at_restart", NULL },

@@ -164,6 +164,7 @@ Test(console_takeover, a_move_stops_if_its_source_has_lost_its_append_only_file,
     node_pause(replica);
     node_kill(source);
     folder_remove(node_path(source, "appendonlydir"));
+    node_add_config(source, "cluster-node-timeout 15000\n"); /* how long it waits for the replica */
     node_restart(source);
     node_text(source, "SET {06S}new 1");
     wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);

@@ -74,6 +74,29 @@ Test(last_copy_primary, restarted_primary_refuses_a_flush_again_for_a_late_candi
     wait_until(20000, strstr(node_text(primary, "FUNCTION DELETE none"), "CLUSTERDOWN"));
 }
 
+/* The replica stalls for longer than a primary with data would wait, but not for the node timeout. */
+Test(last_copy_primary, empty_primary_waits_for_a_stalled_replica, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster->nodes[3];
+    cluster_fill(cluster, "{06S}", KEYS);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(primary));
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_info_number(primary, "uptime_in_seconds") >= 5);
+    node_expect(primary, "-CLUSTERDOWN*", "GET b");
+    node_expect(primary, "-CLUSTERDOWN*", "CLUSTER GETKEYSINSLOT 0 10");
+    node_expect(primary, "-CLUSTERDOWN*", "CLUSTER COUNTKEYSINSLOT 0");
+    node_expect(primary, "0", "CLUSTER COUNTKEYSINSLOT 1");
+    node_resume(replica);
+    wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(replica, "CLUSTER COUNTKEYSINSLOT 0"), KEYS);
+}
+
 /* Returns the keys of the shard after its Redis primary has restarted as slotd. The replica has
  * missed `command`. */
 static int64_t restart_redis_as(
@@ -794,6 +817,7 @@ Test(last_copy_primary, restarted_primary_waits_for_its_replica)
 {
     struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET {06S}k v");
     wait_until(20000, node_in_sync(replica, primary));
     node_pause(replica);
     node_kill(primary);
@@ -810,6 +834,7 @@ Test(last_copy_primary, restarted_primary_waits_for_each_of_its_replicas, CASE_T
     struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     struct node *outsider = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    node_expect(primary, "OK", "SET {06S}k v");
     wait_until(20000, node_in_sync(replica, primary) && node_in_sync(outsider, primary));
     node_pause(replica);
     node_kill(primary);

@@ -137,7 +137,11 @@ static void lose_two_of_three_copies(struct cluster *cluster)
     node_pause(late);
     node_kill(copy);
     node_kill(primary);
+    node_add_config(primary, "cluster-node-timeout 2500\n"); /* how long it waits for `late` */
     restart_with_empty_disk(primary);
+    node_add_config(primary, "%s", long_timeout);
+    wait_until(20000, node_info_number(primary, "loading") == 0);
+    node_expect(primary, "OK", "CONFIG SET cluster-node-timeout 15000");
     restart_with_empty_disk(copy);
     wait_until(20000, strcmp(node_text(primary, "SET new v"), "OK") == 0);
     wait_until(20000, node_in_sync(copy, primary));

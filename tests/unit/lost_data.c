@@ -126,6 +126,9 @@ Test(lost_data, provisional_data_of_another_origin_lacks_everything)
     question.is_elected = true;
     cr_expect_eq(judge_with(restarted, info), LOST_DATA_SERVES);
     cr_expect_eq(judge_with(restarted, PROVISIONAL "uptime_in_seconds:99"), LOST_DATA_SOME);
+    cr_expect_eq(judge_with(restarted, PROVISIONAL
+                     "uptime_in_seconds:99\r\nserving_seconds:9\r\nchanges_since_load:1"),
+        LOST_DATA_SOME);
     cr_expect_eq(judge_with(restarted, PROVISIONAL "db0:keys=1"), LOST_DATA_LATE);
 }
 
