@@ -285,8 +285,8 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     enum model_aof aof = model->nodes[node]->figures.aof;
-    bool is_copied =
-        disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
+    bool is_copied = disk == RECOVERY_DISK_UNKNOWN ||
+                     (disk != RECOVERY_DISK_FULL && aof == MODEL_AOF_INCOMPLETE);
     if (model_node_is_lost(model->nodes[node]) && model_node_responds(model->nodes[node])) {
         text_print(text.text, sizeof text.text,
             model_node_is_loading(model->nodes[node])
@@ -309,10 +309,12 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
             ? " after you have copied its directory (with appendonly yes, unless CONFIG SET had "
               "enabled that and no rewrite had finished)"
         : disk == RECOVERY_DISK_UNKNOWN
-            ? " (with appendonly yes if it was writing an append-only file)"
+            ? " after you have copied its directory (with appendonly yes if it was writing a "
+              "complete append-only file, otherwise no)"
         : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
                                         "unless its log shows that the rewrite had finished)"
-                                      : "",
+        : disk == RECOVERY_DISK_OLD && aof == MODEL_AOF_OFF ? " with appendonly no"
+                                                            : "",
         is_copied || !recovery_start_deletes_strays(model, model->nodes[node])
             ? ""
             : ", but copy its files first (Valkey deletes any keys in the slots of other shards)");

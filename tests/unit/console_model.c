@@ -641,7 +641,8 @@ Test(console_model, slots_without_a_living_node_are_reported)
         "don't kill 7002 if it only hangs or is cut off: keys may exist only in its memory. If "
         "you can, get the unreachable node to answer again, and repeat slotctl check. Otherwise, "
         "start 7002 again "
-        "(with appendonly yes if it was writing an append-only file): no "
+        "after you have copied its directory (with appendonly yes if it was writing a complete "
+        "append-only file, otherwise no): no "
         "other node is known to have its keys");
 }
 
