@@ -85,7 +85,8 @@ struct backup {
 /* --- what is copied from where --- */
 
 /* A replica that is connected may still lack keys, or follow an earlier process of its primary.
- * With another implementation of JSON, or none, the same commands may have given it other data. */
+ * With another implementation of JSON, or none, the same commands may have given it other data.
+ * The file of a newer server may have values that can't be restored into its primary. */
 static int backup_choose_source(const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
@@ -97,7 +98,8 @@ static int backup_choose_source(const struct model *model, int primary)
                   replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
                   !replica->figures.has_rejected && replica->unsynced_by == 0 &&
-                  !model_node_may_misplace_keys(replica);
+                  !model_node_may_misplace_keys(replica) &&
+                  model_node_reads_all(model->nodes[primary], replica);
     return synced ? recovery.replica : primary;
 }
 
@@ -683,26 +685,26 @@ static bool backup_begin_attempt(struct backup *backup, const char *path)
     return backup_folder_clear(&backup->folder, &backup->error);
 }
 
-static bool backup_nodes_agree(void *context)
+static bool backup_sees_failover(void *context)
 {
-    const struct model *model = context;
-    return model->disputed == 0;
-}
-
-/* A planned failover closes the connections of the copy. No keys are lost, so it can be repeated. */
-static bool backup_was_stopped_by_failover(struct backup *backup)
-{
-    struct model *model = backup->interrupt.happened ? NULL : cli_model(backup->cli);
+    const struct backup *backup = context;
+    const struct model *model = backup->cli->model;
     bool has_failed_over = false;
-    if (model == NULL)
-        return false;
-    client_run_until(backup->cli->client, backup_nodes_agree, model, CATCH_UP_MS);
     for (size_t i = 0; i < backup->count; i++) {
         if (!backup_primary_is_running(&backup->shards[i], model))
             return false;
         has_failed_over |= !backup_has_same_primary(&backup->shards[i], model);
     }
-    return has_failed_over && !backup->interrupt.happened;
+    return has_failed_over && model->disputed == 0;
+}
+
+/* A planned failover closes the connections of the copy, possibly before any node reports the new
+ * roles. No keys are lost, so the copy can be repeated. */
+static bool backup_was_stopped_by_failover(struct backup *backup)
+{
+    return !backup->interrupt.happened && cli_model(backup->cli) != NULL &&
+           client_run_until(backup->cli->client, backup_sees_failover, backup, CATCH_UP_MS) &&
+           !backup->interrupt.happened;
 }
 
 /* False: the error says why there is no backup. */

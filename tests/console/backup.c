@@ -168,6 +168,27 @@ Test(console_backup, a_stalled_replica_is_no_source)
     node_expect(replica, "OK", "CLIENT UNPAUSE");
 }
 
+/* As during an upgrade. Redis 7.0 can't restore a small set in the encoding of Redis 8. */
+Test(console_backup, a_newer_replica_is_no_source, LONG_TEST)
+{
+    const char *config = scratch_printf("cluster-enabled yes\n%s", at_once);
+    struct cluster cluster = { .count = 2, .primaries = 1, .replicas = 1 };
+    cluster.nodes[0] = node_prepare_program("redis-server", "%s", config);
+    cluster.nodes[1] = node_prepare_program(node_find_peer("redis"), "%s", config);
+    for (int i = 0; i < 2; i++)
+        node_launch(cluster.nodes[i]);
+    cluster_form(&cluster, CLUSTER_BY_COMMANDS);
+    struct node *primary = cluster.nodes[0];
+    node_expect(primary, "1", "SADD set member");
+    wait_until(20000, node_in_sync(cluster.nodes[1], primary));
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(primary), scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(primary, "OK", "FLUSHALL");
+    cr_expect_eq(slotctl("-p %d --yes restore %s", node_port(primary), scratch_path("b")), 0, "%s",
+        slotctl_output);
+    node_expect(primary, "[member]", "SMEMBERS set");
+}
+
 /* The first replica makes backup wait. Meanwhile, a slot moves to the shard of the second one. */
 Test(console_backup, a_replica_that_lacks_moved_keys_is_no_source, CASE_TEST)
 {
