@@ -41,6 +41,11 @@ static bool import_take_answer(
         import->moving |= redirect.ask;
     } else if (reply_error_is(answer->reply, "CLUSTERDOWN")) {
         key->redirected = true;
+    } else if (!may_refuse && reply_error_is(answer->reply, "NOPERM")) {
+        struct error error;
+        error_set(&error, "%s. The user on the source must be allowed to read all keys (~*)",
+            answer->error);
+        import_keep_failure(import, error.text);
     } else if (answer->reply == NULL || !may_refuse) {
         import_keep_failure(import, answer->error);
     }

@@ -199,6 +199,16 @@ static void keys_that_the_user_may_not_access_are_listed(void)
 
 TEST_BOTH(console_restore, keys_that_the_user_may_not_access_are_listed, CASE_TEST)
 
+Test(console_restore, import_says_that_it_may_not_read_all_keys, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_owner("");
+    node_expect(source, "OK", "SET private 1");
+    node_expect(source, "OK", "ACL SETUSER default resetkeys ~public*");
+    cr_expect(slotctl("-p %d --yes import %s", node_port(target), node_address(source)) == 1 &&
+                  slotctl_printed("allowed to read all keys"),
+        "%s", slotctl_output);
+}
+
 Test(console_restore, import_says_that_select_is_denied, CASE_TEST)
 {
     struct node *source = node_start(""), *target = node_start_owner("cluster-databases 4\n");
