@@ -182,6 +182,58 @@ static struct finding_text config_loss_describe_format(
     return text;
 }
 
+/* value: NULL if the node keeps its own. */
+static struct model_settings config_loss_apply(
+    const struct model_node *node, const char *directive, const char *value)
+{
+    struct model_settings settings = node->settings;
+    if (value != NULL)
+        setting_keep(&settings, bytes_of(directive),
+            bytes_of(strcasecmp(value, "yes") == 0 ? "yes" : value));
+    return settings;
+}
+
+/* Whether the two nodes would begin to share a data file. */
+static bool config_loss_shares_file(const struct model_node *a, const struct model_node *b,
+    const char *directive, const char *value_a, const char *value_b)
+{
+    bool may_share_dir = strcmp(directive, "dir") == 0 || strcmp(a->settings.values[SETTING_DIR],
+                                                              b->settings.values[SETTING_DIR]) == 0;
+    if (!may_share_dir || !model_node_shares_host(a, b) ||
+        setting_find_shared_file(&a->settings, &b->settings) != NULL)
+        return false;
+    struct model_settings new_a = config_loss_apply(a, directive, value_a),
+                          new_b = config_loss_apply(b, directive, value_b);
+    return setting_find_shared_file(&new_a, &new_b) != NULL;
+}
+
+bool config_loss_would_share_aof(const struct model *model)
+{
+    for (size_t a = 0; a < model->node_count; a++)
+        for (size_t b = 0; b < a; b++)
+            if (config_loss_shares_file(
+                    model->nodes[a], model->nodes[b], "appendonly", "yes", "yes"))
+                return true;
+    return false;
+}
+
+static struct finding_text config_loss_describe_sharing(
+    const struct model *model, const char *directive, const json_t *to)
+{
+    struct finding_text text = { "" };
+    struct model_node *const *nodes = model->nodes;
+    for (int a = 0; a < (int)model->node_count && text.text[0] == '\0'; a++)
+        for (int b = 0; b < a; b++)
+            if (config_loss_shares_file(nodes[a], nodes[b], directive,
+                    json_string_value(json_object_get(to, nodes[a]->id.text)),
+                    json_string_value(json_object_get(to, nodes[b]->id.text))))
+                text_print(text.text, sizeof text.text,
+                    "%s and %s would write the same file in one directory, and overwrite each "
+                    "other's data",
+                    finding_node_name(model, b).text, finding_node_name(model, a).text);
+    return text;
+}
+
 struct config_loss config_loss_find(const struct model *model, const char *directive,
     const json_t *to, const struct config_loss *known)
 {
@@ -197,6 +249,7 @@ struct config_loss config_loss_find(const struct model *model, const char *direc
         config_loss_describe_election(model, directive, to),
         config_loss_describe_files(model, directive, to),
         config_loss_describe_format(model, directive, to),
+        config_loss_describe_sharing(model, directive, to),
         now,
         later,
     };

@@ -4,6 +4,7 @@
 #include "common/crc64.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
+#include "console/model/config_loss.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/lost_keys.h"
@@ -415,6 +416,7 @@ static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     struct format keys;
+    int shares_aof = -1;      /* not known yet */
     const char *caution = ""; /* the advised command changes all nodes */
     for (size_t i = 0; i < model->node_count; i++)
         if (finding_has_figures(model->nodes[i]) && !model_node_is_slotd(model->nodes[i]))
@@ -443,6 +445,8 @@ static void findings_find_unsaved(
             continue;
         }
         bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
+        if (shares_aof < 0)
+            shares_aof = config_loss_would_share_aof(model);
         struct finding *finding = finding_add(findings, row, model, i,
             "%s %s lose %s in a restart: %s", finding_node_name(model, i).text,
             is_uncertain ? "may" : "would", format_keys(&keys, node->figures.keys),
@@ -452,6 +456,13 @@ static void findings_find_unsaved(
         finding->once = true; /* never "resolved": it also ends if the keys are lost */
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
+        else if (shares_aof)
+            finding_advise(finding,
+                "don't enable appendonly, because some nodes have the same dir and appendfilename. "
+                "Enable snapshots instead%s: %s config set save '3600 1 300 100 60 10000'%s",
+                node->figures.lacks_config_file ? ", also in the command that starts it" : "",
+                finding_command(model, node).text,
+                node->figures.lacks_config_file ? "" : " --rewrite");
         else if (node->figures.lacks_config_file)
             finding_advise(finding,
                 "it has no configuration file, so add --appendonly yes to the command that starts "
@@ -521,28 +532,6 @@ static void findings_find_unsaved_moves(
     }
 }
 
-static bool findings_have_same(
-    const struct model_node *a, const struct model_node *b, enum setting setting)
-{
-    return a->settings.known[setting] && b->settings.known[setting] &&
-           strcmp(a->settings.values[setting], b->settings.values[setting]) == 0;
-}
-
-/* Returns the directive that names a file of both nodes, or NULL. A node locks its
- * cluster-config-file, so nodes with the same one must be in different containers. */
-static const char *findings_find_shared_file(const struct model_node *a, const struct model_node *b)
-{
-    if (!model_node_shares_host(a, b) || !findings_have_same(a, b, SETTING_DIR) ||
-        findings_have_same(a, b, SETTING_NODES_FILE))
-        return NULL;
-    if (findings_have_same(a, b, SETTING_RDB_FILE))
-        return setting_name(SETTING_RDB_FILE);
-    bool shares_aof =
-        model_node_saving(a) == MODEL_SAVES_AOF && model_node_saving(b) == MODEL_SAVES_AOF &&
-        findings_have_same(a, b, SETTING_AOF_DIR) && findings_have_same(a, b, SETTING_AOF_FILE);
-    return shares_aof ? setting_name(SETTING_AOF_FILE) : NULL;
-}
-
 /* Each node is reported with the first one whose file it shares. */
 static void findings_find_shared_files(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -551,7 +540,9 @@ static void findings_find_shared_files(
         const char *directive = NULL;
         int other = -1;
         while (directive == NULL && ++other < i)
-            directive = findings_find_shared_file(model->nodes[i], model->nodes[other]);
+            if (model_node_shares_host(model->nodes[i], model->nodes[other]))
+                directive = setting_find_shared_file(
+                    &model->nodes[i]->settings, &model->nodes[other]->settings);
         if (directive == NULL)
             continue;
         finding_advise(

@@ -236,3 +236,23 @@ bool setting_evicts_any_key(const struct model_settings *settings)
 {
     return strncmp(settings->values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) == 0;
 }
+
+static bool setting_is_same(
+    const struct model_settings *a, const struct model_settings *b, enum setting setting)
+{
+    return a->known[setting] && b->known[setting] &&
+           strcmp(a->values[setting], b->values[setting]) == 0;
+}
+
+/* A node locks its cluster-config-file, so nodes with the same one must be in different containers. */
+const char *setting_find_shared_file(const struct model_settings *a, const struct model_settings *b)
+{
+    if (!setting_is_same(a, b, SETTING_DIR) || setting_is_same(a, b, SETTING_NODES_FILE))
+        return NULL;
+    if (setting_is_same(a, b, SETTING_RDB_FILE))
+        return setting_name(SETTING_RDB_FILE);
+    bool shares_aof =
+        setting_saving(a, true) == MODEL_SAVES_AOF && setting_saving(b, true) == MODEL_SAVES_AOF &&
+        setting_is_same(a, b, SETTING_AOF_DIR) && setting_is_same(a, b, SETTING_AOF_FILE);
+    return shares_aof ? setting_name(SETTING_AOF_FILE) : NULL;
+}

@@ -392,7 +392,7 @@ Test(loss_reports, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
 Test(loss_reports, new_keys_do_not_hide_the_loss_of_an_append_only_file, LONG_TEST)
 {
     cluster = cluster_start(
-        1, 1, "cluster-node-timeout 60000\nappendonly yes\ncluster-replica-no-failover yes\n");
+        1, 1, "cluster-node-timeout 10000\nappendonly yes\ncluster-replica-no-failover yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "SET old 1");
     wait_until(20000, node_in_sync(replica, primary));
@@ -501,6 +501,19 @@ Test(loss_reports, nodes_that_share_their_files_are_reported, CASE_TEST)
     expect_found(node_port(first), "files-shared", "warning", "dir and dbfilename");
     node_expect(second, "OK", "CONFIG SET dbfilename other.rdb");
     slotctl_wait_clean(cluster);
+
+    int port = node_port(first);
+    cluster_fill(cluster, "k", KEYS);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("config set save"), "%s", slotctl_output);
+    const char *changes[] = { "appendonly yes",
+        scratch_printf("dbfilename other.rdb --at %d", port) };
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(
+            slotctl("-p %d --yes config set %s", port, changes[i]), 1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("nothing was changed") && slotctl_printed("the same file"), "%s",
+            slotctl_output);
+    }
 }
 
 /* Redis loads only the append-only file, even if that is gone. */
