@@ -82,13 +82,14 @@ struct cluster_replication {
     /* A primary that has just started: its files have the data of any snapshot with at most this
      * snapshot_offset. 0: it has loaded none, or that isn't known. */
     uint64_t loaded_offset;
-    bool is_provisional; /* its data goes back to a start without the data of its shard */
+    bool is_empty; /* it has no keys, or only those written after a start without its data */
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
-    bool is_stopping;         /* a shutdown is under way */
-    bool has_unique_data;     /* a replica: it may have data that its primary can't store */
-    bool lacks_memory;        /* a replica: its maxmemory may be too small for its primary's data */
-    unsigned online_replicas; /* a primary: the connected replicas that have loaded its data */
+    bool is_stopping;     /* a shutdown is under way */
+    bool has_unique_data; /* a replica: it may have data that its primary can't store */
+    bool lacks_memory;    /* a replica: its maxmemory may be too small for its primary's data */
+    unsigned attached_replicas; /* a primary: those that have asked for a synchronization */
+    unsigned online_replicas;   /* a primary: the connected replicas that have loaded its data */
 };
 
 /* What a primary that this node is to follow has, as seen from here. */

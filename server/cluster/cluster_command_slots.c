@@ -97,11 +97,12 @@ static bool cluster_setslot_migrating(const struct setslot *set)
         return false;
     /* The present target may have keys already. A second one would take the slot without them. */
     const struct cluster_node *target = cluster->slots.migrating_to[set->slot];
-    if (target != NULL && target != node && node_is_primary(target) && !node_is_failed(target) &&
+    if (target != NULL && target != node && node_is_primary(target) &&
+        !node_has(target, NODE_FAIL | NODE_NO_ADDRESS) &&
         !node_id_equal(&target->shard_id, &node->shard_id))
         return error_set(set->error,
-            "ERR Hash slot %u is already migrating to %s. Finish that move, or move its keys back "
-            "and run CLUSTER SETSLOT %u STABLE",
+            "ERR Hash slot %u is already migrating to %s. Finish that move first. If that node has "
+            "no keys in the slot, CLUSTER SETSLOT %u STABLE cancels the move",
             set->slot, target->id.text, set->slot);
     slot_set_remove(&node->taken, set->slot); /* its next claim is a new one */
     ownership_set_migrating(cluster, set->slot, node);

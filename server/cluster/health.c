@@ -51,7 +51,7 @@ void health_start(struct cluster *cluster)
     bool alone = cluster->nodes.count == 1;
     cluster->health.start_delay_end = cluster->now + (alone ? 0 : DELAY);
     cluster->health.starting = true;
-    bool is_empty = cluster->host.replication(cluster->host.context).is_provisional;
+    bool is_empty = cluster->host.replication(cluster->host.context).is_empty;
     cluster->health.empty_delay_end = is_empty ? cluster->now + cluster->config.node_timeout : 0;
     unsigned replicas = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++)
@@ -125,20 +125,32 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
-/* The time at which this primary stops waiting for the node to ask for a synchronization. */
-static int64_t health_find_wait_end(const struct cluster *cluster, const struct cluster_node *node)
+/* Whether as many replicas have asked for a synchronization as the shard has. One that replicates
+ * from another address than it announces on the bus can only be counted. */
+static bool health_has_all_replicas(const struct cluster *cluster)
 {
-    int64_t end = cluster->health.start_delay_end + REPLICA_DELAY;
-    bool may_run = !node->refusals.is_refusing && !node_has(node, NODE_NO_ADDRESS);
-    return may_run && cluster->health.empty_delay_end > end ? cluster->health.empty_delay_end : end;
+    unsigned members = 0;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        members += health_is_in_shard(cluster, cluster->nodes.items[i]) &&
+                   !cluster->nodes.items[i]->refusals.is_refusing;
+    return cluster->host.replication(cluster->host.context).attached_replicas >= members;
+}
+
+/* Whether this primary still waits for the node to ask for a synchronization. */
+static bool health_is_within_wait(const struct cluster *cluster, const struct cluster_node *node)
+{
+    if (cluster->now < cluster->health.start_delay_end + REPLICA_DELAY)
+        return true;
+    return cluster->now < cluster->health.empty_delay_end && !node->refusals.is_refusing &&
+           !node_has(node, NODE_NO_ADDRESS) &&
+           !(node->refusals.was_up && health_has_all_replicas(cluster));
 }
 
 bool health_awaits_replica(const struct cluster *cluster)
 {
     for (size_t i = 0; cluster->health.starting && i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (health_is_in_shard(cluster, node) &&
-            cluster->now < health_find_wait_end(cluster, node) &&
+        if (health_is_in_shard(cluster, node) && health_is_within_wait(cluster, node) &&
             !cluster_has_replica(cluster, node, false))
             return true;
     }

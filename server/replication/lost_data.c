@@ -351,14 +351,16 @@ static bool lost_data_predates_election(struct bytes info,
 }
 
 /* Whether the primary has started from an RDB file that was saved after this node's last write, and
- * has no keys. */
+ * has no keys. A promoted Redis replica whose first synchronization was empty reports the same, but
+ * it has this node's keys, and was already running. */
 static bool lost_data_has_flushed_file(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer)
 {
     return answer->has_restarted && !question->is_elected && answer->loaded == LOADED_RDB &&
            answer->started_empty &&
            lost_data_find_number(info, "\nrdb_last_load_keys_expired:") == 0 &&
-           lost_data_is_clearly_less(answer->keys) &&
+           (lost_data_is_clearly_less(answer->keys) ||
+               lost_data_find_start(info, answer) >= question->current_ms) &&
            lost_data_has_known_position(info, question) &&
            lost_data_ends_by(question, lost_data_find_number(info, "\nsecond_repl_offset:") - 1);
 }
@@ -432,7 +434,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     answer.served = answer.uptime;
-    if (origin.len > 0)
+    if (origin.len > 0 || bytes_is(lost_data_find(info, "\nloaded_keys:"), "0"))
         number_parse(lost_data_find(info, "\nserving_seconds:"), &answer.served);
     struct node_id own_origin = data_set_origin();
     answer.has_other_origin = (!processes->followed[0] || answer.has_restarted) && origin.len > 0 &&

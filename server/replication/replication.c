@@ -119,6 +119,7 @@ struct cluster_replication replication_for_cluster(void)
     struct aof *aof = persistence_aof();
     bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);
     struct node_id provisional = data_set_provisional();
+    struct replicas_count replicas = replicas_count(0);
     int64_t unwritten = aof_waiting_ms(aof), unsaved = rdb_save_refusing_ms();
     return (struct cluster_replication){ .offset = (uint64_t)status.offset,
         .link_up = link_up,
@@ -131,12 +132,13 @@ struct cluster_replication replication_for_cluster(void)
         .snapshot_offset = replication_find_snapshot_offset(),
         .primary_may_have_restarted = full_sync_primary_may_have_restarted(),
         .loaded_offset = replication_find_loaded_offset(),
-        .is_provisional = node_id_is_set(&provisional),
+        .is_empty = node_id_is_set(&provisional) || data_set_count_keys() == 0,
         .primary_lost_data = status.primary_lost_data && !role_follow_is_pending(),
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
         .lacks_memory = link_up && evict_replica_lacks_memory(),
-        .online_replicas = (unsigned)replicas_count(0).online };
+        .attached_replicas = (unsigned)replicas.attached,
+        .online_replicas = (unsigned)replicas.online };
 }
 
 bool replication_has_replica(const char *ip, int port, bool online)

@@ -75,11 +75,13 @@ Test(last_copy_primary, restarted_primary_refuses_a_flush_again_for_a_late_candi
 }
 
 /* The replica stalls for longer than a primary with data would wait, but not for the node timeout. */
-Test(last_copy_primary, empty_primary_waits_for_a_stalled_replica, LONG_TEST)
+static void restart_while_replica_stalls(bool has_empty_file)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *target = cluster->nodes[1],
                 *replica = cluster->nodes[3];
+    if (has_empty_file)
+        node_expect(primary, "OK", "SAVE");
     cluster_fill(cluster, "{06S}", KEYS);
     node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(primary));
     node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
@@ -95,6 +97,27 @@ Test(last_copy_primary, empty_primary_waits_for_a_stalled_replica, LONG_TEST)
     node_resume(replica);
     wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
     cr_expect_eq(node_integer(replica, "CLUSTER COUNTKEYSINSLOT 0"), KEYS);
+}
+
+Test(last_copy_primary, empty_primary_waits_for_a_stalled_replica, LONG_TEST)
+{
+    restart_while_replica_stalls(false);
+}
+
+Test(last_copy_primary, primary_with_an_empty_file_waits_for_a_stalled_replica, LONG_TEST)
+{
+    restart_while_replica_stalls(true);
+}
+
+/* The node timeout is longer than the test's time limit. */
+Test(last_copy_primary, empty_primary_counts_a_replica_that_announces_another_address, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "cluster-node-timeout 600000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(replica, "OK", "CONFIG SET replica-announce-ip localhost");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "SET key value"), "OK") == 0);
 }
 
 /* Returns the keys of the shard after its Redis primary has restarted as slotd. The replica has

@@ -74,6 +74,15 @@ Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
 }
 
+Test(lost_data, new_keys_do_not_hide_a_flush_in_the_rdb_file_of_redis)
+{
+#define REFILLED                                                                                   \
+    "db0:keys=1\r\nmaster_replid2:" STREAM "\r\nsecond_repl_offset:5001\r\nuptime_in_seconds:"
+    question.current_ms -= 10000;
+    cr_expect_eq(judge(REFILLED "5"), LOST_DATA_LATE);
+    cr_expect_eq(judge(REFILLED "50"), LOST_DATA_NONE, "a promoted replica");
+}
+
 Test(lost_data, rdb_file_whose_keys_have_expired_counts_as_a_file)
 {
     question.current_ms = 0;
