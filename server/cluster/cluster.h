@@ -85,11 +85,10 @@ struct cluster_replication {
     bool is_empty; /* it has no keys, or only those written after a start without its data */
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
-    bool is_stopping;     /* a shutdown is under way */
-    bool has_unique_data; /* a replica: it may have data that its primary can't store */
-    bool lacks_memory;    /* a replica: its maxmemory may be too small for its primary's data */
-    unsigned attached_replicas; /* a primary: those that have asked for a synchronization */
-    unsigned online_replicas;   /* a primary: the connected replicas that have loaded its data */
+    bool is_stopping;         /* a shutdown is under way */
+    bool has_unique_data;     /* a replica: it may have data that its primary can't store */
+    bool lacks_memory;        /* a replica: its maxmemory may be too small for its primary's data */
+    unsigned online_replicas; /* a primary: the connected replicas that have loaded its data */
 };
 
 /* What a primary that this node is to follow has, as seen from here. */

@@ -125,25 +125,17 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
-/* Whether as many replicas have asked for a synchronization as the shard has. One that replicates
- * from another address than it announces on the bus can only be counted. */
-static bool health_has_all_replicas(const struct cluster *cluster)
-{
-    unsigned members = 0;
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        members += health_is_in_shard(cluster, cluster->nodes.items[i]) &&
-                   !cluster->nodes.items[i]->refusals.is_refusing;
-    return cluster->host.replication(cluster->host.context).attached_replicas >= members;
-}
-
-/* Whether this primary still waits for the node to ask for a synchronization. */
+/* Whether this primary still waits for the node to ask for a synchronization. A replica that uses
+ * another address for that is not recognized, but its offset shows when it has nothing more. */
 static bool health_is_within_wait(const struct cluster *cluster, const struct cluster_node *node)
 {
     if (cluster->now < cluster->health.start_delay_end + REPLICA_DELAY)
         return true;
-    return cluster->now < cluster->health.empty_delay_end && !node->refusals.is_refusing &&
-           !node_has(node, NODE_NO_ADDRESS) &&
-           !(node->refusals.was_up && health_has_all_replicas(cluster));
+    if (cluster->now >= cluster->health.empty_delay_end || node->refusals.is_refusing ||
+        node_has(node, NODE_NO_ADDRESS))
+        return false;
+    uint64_t offset = cluster->host.replication(cluster->host.context).offset;
+    return !node->refusals.was_up || (node->offset > offset && node->offset > 1);
 }
 
 bool health_awaits_replica(const struct cluster *cluster)

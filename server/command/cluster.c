@@ -103,18 +103,18 @@ static void cluster_command_replicas(struct call *call)
 
 /* ---- Keys of a slot ---- */
 
-/* A tool that finds no keys in a migrating slot gives it to the target. But a primary that has just
+/* A tool that finds no keys at one end of an open slot gives the slot to the other. But a primary that has just
  * restarted may lack keys that its replica has. */
 static bool cluster_command_check_keys_known(struct call *call, struct slot *slot)
 {
     if (!(condition_all() & CONDITION_AWAITS_REPLICA))
         return true;
     call_lock_slot(call, slot);
-    bool is_migrating = slot->serving == SLOT_MIGRATING;
+    bool is_open = slot->serving == SLOT_MIGRATING || slot->serving == SLOT_IMPORTING;
     call_unlock_slot(call, slot);
-    if (is_migrating)
+    if (is_open)
         reply_error(call->reply, ADMISSION_AWAITS_REPLICA);
-    return !is_migrating;
+    return !is_open;
 }
 
 static void cluster_command_countkeysinslot(struct call *call)

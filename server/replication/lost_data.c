@@ -443,7 +443,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     answer.predates_election = lost_data_predates_election(info, question, &answer);
     answer.has_flushed_file = lost_data_has_flushed_file(info, question, &answer);
     processes->hides_flush =
-        answer.has_flushed_file &&
+        answer.has_flushed_file && data_set_count_keys() > 0 &&
         lost_data_find_number(info, "\nsecond_repl_offset:") - 1 <= question->have->offset;
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;

@@ -119,7 +119,6 @@ struct cluster_replication replication_for_cluster(void)
     struct aof *aof = persistence_aof();
     bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);
     struct node_id provisional = data_set_provisional();
-    struct replicas_count replicas = replicas_count(0);
     int64_t unwritten = aof_waiting_ms(aof), unsaved = rdb_save_refusing_ms();
     return (struct cluster_replication){ .offset = (uint64_t)status.offset,
         .link_up = link_up,
@@ -137,14 +136,14 @@ struct cluster_replication replication_for_cluster(void)
         .is_stopping = pause_is_for(PAUSE_SHUTDOWN),
         .has_unique_data = lost_data_primary_lacks_documents(),
         .lacks_memory = link_up && evict_replica_lacks_memory(),
-        .attached_replicas = (unsigned)replicas.attached,
-        .online_replicas = (unsigned)replicas.online };
+        .online_replicas = (unsigned)replicas_count(0).online };
 }
 
 bool replication_has_replica(const char *ip, int port, bool online)
 {
     struct replica_status status;
-    return ip[0] != '\0' && replicas_find(ip, port, online ? 0 : -1, &status);
+    /* Tools such as redis-cli --rdb announce no port. */
+    return ip[0] != '\0' && port != 0 && replicas_find(ip, port, online ? 0 : -1, &status);
 }
 
 int replication_stream_database(void)

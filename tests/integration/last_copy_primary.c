@@ -85,14 +85,21 @@ static void restart_while_replica_stalls(bool has_empty_file)
     cluster_fill(cluster, "{06S}", KEYS);
     node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(primary));
     node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(primary, "OK", "CLUSTER SETSLOT 6000 IMPORTING %s", node_id(target));
     wait_until(20000, node_in_sync(replica, primary));
     node_pause(replica);
     node_kill(primary);
     node_restart(primary);
+    wait_until(20000, node_info_number(primary, "loading") == 0);
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    raw_send_text(
+        raw_open(node_port(primary)), "SYNC\r\n"); /* a backup tool on the replica's host */
     wait_until(20000, node_info_number(primary, "uptime_in_seconds") >= 5);
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
     node_expect(primary, "-CLUSTERDOWN*", "GET b");
     node_expect(primary, "-CLUSTERDOWN*", "CLUSTER GETKEYSINSLOT 0 10");
     node_expect(primary, "-CLUSTERDOWN*", "CLUSTER COUNTKEYSINSLOT 0");
+    node_expect(primary, "-CLUSTERDOWN*", "CLUSTER COUNTKEYSINSLOT 6000");
     node_expect(primary, "0", "CLUSTER COUNTKEYSINSLOT 1");
     node_resume(replica);
     wait_until(20000, node_has_role(replica, "master") && node_in_sync(primary, replica));
