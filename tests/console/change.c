@@ -600,11 +600,9 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
-/* A redis-server can do nothing else while it waits for the target. The others must not mark it as
- * failed, too. */
 /* A redis-server that was replaced while it hung may still execute a SETSLOT NODE, and then claims
  * that slot with a new epoch. Or it keeps a slot that its successor hadn't heard of. The operation
- * can then only be resumed after a repair. */
+ * can then only be resumed after a repair, which may have to merge the successor's copy of a slot. */
 static bool resumes(const char *command, int port, struct node *target, long epoch)
 {
     if (finishes(command))
@@ -612,10 +610,12 @@ static bool resumes(const char *command, int port, struct node *target, long epo
     if (!server_is_slotd() &&
         (slotctl_printed("first run slotctl check") ||
             node_log_has(target, scratch_printf("New configEpoch set to %ld", epoch + 1))))
-        slotctl("-p %d fix --yes", port);
+        slotctl("-p %d fix --yes --merge all", port);
     return false;
 }
 
+/* A redis-server can do nothing else while it waits for the target. The others must not mark it as
+ * failed, too. */
 static void reshard_whose_target_hangs(void)
 {
     struct cluster *cluster =
