@@ -199,20 +199,20 @@ static bool config_loss_shares_file(const struct model_node *a, const struct mod
 {
     bool may_share_dir = strcmp(directive, "dir") == 0 || strcmp(a->settings.values[SETTING_DIR],
                                                               b->settings.values[SETTING_DIR]) == 0;
-    if (!may_share_dir || !model_node_shares_host(a, b) ||
-        setting_find_shared_file(&a->settings, &b->settings) != NULL)
+    if (!may_share_dir || !model_node_shares_host(a, b))
         return false;
     struct model_settings new_a = config_loss_apply(a, directive, value_a),
                           new_b = config_loss_apply(b, directive, value_b);
-    return setting_find_shared_file(&new_a, &new_b) != NULL;
+    return (setting_find_shared_files(&new_a, &new_b) &
+               ~setting_find_shared_files(&a->settings, &b->settings)) != 0;
 }
 
-bool config_loss_would_share_aof(const struct model *model)
+bool config_loss_would_share_files(
+    const struct model *model, const char *directive, const char *value)
 {
     for (size_t a = 0; a < model->node_count; a++)
         for (size_t b = 0; b < a; b++)
-            if (config_loss_shares_file(
-                    model->nodes[a], model->nodes[b], "appendonly", "yes", "yes"))
+            if (config_loss_shares_file(model->nodes[a], model->nodes[b], directive, value, value))
                 return true;
     return false;
 }

@@ -18,7 +18,8 @@ struct config_loss {
  * evictions have more than doubled. */
 struct config_loss config_loss_find(const struct model *model, const char *directive,
     const json_t *to, const struct config_loss *known);
-/* Whether nodes would begin to share a file if all had appendonly yes. */
-bool config_loss_would_share_aof(const struct model *model);
+/* Whether nodes would begin to share a file if all had this value. */
+bool config_loss_would_share_files(
+    const struct model *model, const char *directive, const char *value);
 
 #endif

@@ -412,6 +412,23 @@ static void findings_add_stale_aof(
         finding->severity = FINDING_NOTE;
 }
 
+/* For a cluster in which some nodes would share their append-only file. */
+static void findings_advise_snapshots(
+    struct finding *finding, const struct model *model, const struct model_node *node)
+{
+    static const char rules[] = "3600 1 300 100 60 10000";
+    bool has_file = !node->figures.lacks_config_file;
+    if (config_loss_would_share_files(model, "save", rules))
+        finding_advise(finding, "some nodes would overwrite each other's files, so first follow "
+                                "the advice for files-shared");
+    else
+        finding_advise(finding,
+            "don't enable appendonly, because some nodes have the same dir and appendfilename. "
+            "Enable snapshots instead%s: %s config set save '%s'%s",
+            has_file ? "" : ", also in the command that starts it",
+            finding_command(model, node).text, rules, has_file ? " --rewrite" : "");
+}
+
 static void findings_find_unsaved(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -446,7 +463,7 @@ static void findings_find_unsaved(
         }
         bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
         if (shares_aof < 0)
-            shares_aof = config_loss_would_share_aof(model);
+            shares_aof = config_loss_would_share_files(model, "appendonly", "yes");
         struct finding *finding = finding_add(findings, row, model, i,
             "%s %s lose %s in a restart: %s", finding_node_name(model, i).text,
             is_uncertain ? "may" : "would", format_keys(&keys, node->figures.keys),
@@ -457,12 +474,7 @@ static void findings_find_unsaved(
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
         else if (shares_aof)
-            finding_advise(finding,
-                "don't enable appendonly, because some nodes have the same dir and appendfilename. "
-                "Enable snapshots instead%s: %s config set save '3600 1 300 100 60 10000'%s",
-                node->figures.lacks_config_file ? ", also in the command that starts it" : "",
-                finding_command(model, node).text,
-                node->figures.lacks_config_file ? "" : " --rewrite");
+            findings_advise_snapshots(finding, model, node);
         else if (node->figures.lacks_config_file)
             finding_advise(finding,
                 "it has no configuration file, so add --appendonly yes to the command that starts "
@@ -537,14 +549,16 @@ static void findings_find_shared_files(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        const char *directive = NULL;
+        unsigned shared = 0;
         int other = -1;
-        while (directive == NULL && ++other < i)
+        while (shared == 0 && ++other < i)
             if (model_node_shares_host(model->nodes[i], model->nodes[other]))
-                directive = setting_find_shared_file(
+                shared = setting_find_shared_files(
                     &model->nodes[i]->settings, &model->nodes[other]->settings);
-        if (directive == NULL)
+        if (shared == 0)
             continue;
+        const char *directive =
+            setting_name(shared & SETTING_SHARES_RDB ? SETTING_RDB_FILE : SETTING_AOF_FILE);
         finding_advise(
             finding_add(findings, row, model, i,
                 "%s and %s have the same IP address, dir and %s, so they may overwrite each "

@@ -245,14 +245,16 @@ static bool setting_is_same(
 }
 
 /* A node locks its cluster-config-file, so nodes with the same one must be in different containers. */
-const char *setting_find_shared_file(const struct model_settings *a, const struct model_settings *b)
+unsigned setting_find_shared_files(const struct model_settings *a, const struct model_settings *b)
 {
     if (!setting_is_same(a, b, SETTING_DIR) || setting_is_same(a, b, SETTING_NODES_FILE))
-        return NULL;
-    if (setting_is_same(a, b, SETTING_RDB_FILE))
-        return setting_name(SETTING_RDB_FILE);
-    bool shares_aof =
-        setting_saving(a, true) == MODEL_SAVES_AOF && setting_saving(b, true) == MODEL_SAVES_AOF &&
-        setting_is_same(a, b, SETTING_AOF_DIR) && setting_is_same(a, b, SETTING_AOF_FILE);
-    return shares_aof ? setting_name(SETTING_AOF_FILE) : NULL;
+        return 0;
+    bool rdb = setting_is_same(a, b, SETTING_RDB_FILE);
+    bool saves = rdb && setting_saving(a, false) == MODEL_SAVES_RDB &&
+                 setting_saving(b, false) == MODEL_SAVES_RDB;
+    bool aof = setting_saving(a, true) == MODEL_SAVES_AOF &&
+               setting_saving(b, true) == MODEL_SAVES_AOF &&
+               setting_is_same(a, b, SETTING_AOF_DIR) && setting_is_same(a, b, SETTING_AOF_FILE);
+    return (rdb ? SETTING_SHARES_RDB : 0) | (saves ? SETTING_SHARES_SNAPSHOTS : 0) |
+           (aof ? SETTING_SHARES_AOF : 0);
 }

@@ -87,9 +87,13 @@ bool setting_has_wrong_password(const struct model_settings *own, const struct m
 enum model_saving { MODEL_SAVES_UNKNOWN, MODEL_SAVES_NOTHING, MODEL_SAVES_RDB, MODEL_SAVES_AOF };
 /* has_aof: false if the append-only file can't be loaded, even if it is enabled. */
 enum model_saving setting_saving(const struct model_settings *settings, bool has_aof);
-/* For two nodes on one host: the directive that names a data file of both, or NULL. */
-const char *setting_find_shared_file(
-    const struct model_settings *a, const struct model_settings *b);
+/* The data files that two nodes on one host have in common, as a set of these flags. */
+enum {
+    SETTING_SHARES_RDB = 1,
+    SETTING_SHARES_SNAPSHOTS = 2, /* and both have save rules */
+    SETTING_SHARES_AOF = 4,
+};
+unsigned setting_find_shared_files(const struct model_settings *a, const struct model_settings *b);
 /* Whether maxmemory-policy lets the node evict keys without an expiry, as a cache does. */
 bool setting_evicts_any_key(const struct model_settings *settings);
 
