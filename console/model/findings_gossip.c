@@ -42,7 +42,7 @@ static const struct finding *findings_slot_problem(const struct findings *findin
 /* The replica that keeps a restarted slotd primary from serving clients; or MODEL_NOBODY. */
 static int findings_find_awaited_replica(const struct model *model, int primary)
 {
-    int replica = recovery_waits_for_loading_replica(model, primary)
+    int replica = recovery_waits_for_replica(model, primary)
                       ? model_find_loading_replica(model, primary)
                       : recovery_find_last_copy(model, primary);
     if (replica == MODEL_NOBODY)
@@ -240,7 +240,8 @@ static void findings_find_refusing_state(
         if (finding->cause != NULL)
             continue;
         const struct finding *rejoined = findings_rejoined_owner(model);
-        int awaited = findings_find_awaited_replica(model, i);
+        int stalled = recovery_find_stalled_replica(model, i),
+            awaited = findings_find_awaited_replica(model, i);
         if (findings_lacks_owner(model, i))
             finding_set_repair(finding, model, REPAIR_MEET, i);
         else if (rejoined != NULL)
@@ -249,6 +250,11 @@ static void findings_find_refusing_state(
                 rejoined->name, rejoined->advice);
         else if (recovery_is_isolated_with_writes(model, i))
             recovery_backup_advise_isolated(finding, model, i);
+        else if (stalled != MODEL_NOBODY)
+            finding_advise(finding,
+                "follow the advice for its replica %s now. After a restart without keys, a primary "
+                "waits for up to cluster-node-timeout for a replica to take over",
+                finding_node_name(model, stalled).text);
         else if (awaited != MODEL_NOBODY)
             finding_advise(finding,
                 "wait: it has been restarted, and its replica %s may have more data and take over. "

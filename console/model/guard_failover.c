@@ -273,7 +273,8 @@ bool guard_check_take_over(
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
     /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
     if (recovery.lost_has_more && !request->accepts_loss &&
-        model_node_is_lost(model->nodes[primary]) &&
+        (model_node_is_lost(model->nodes[primary]) ||
+            model->nodes[request->node]->figures.keys == 0) &&
         model_find_loading_replica(model, primary) == MODEL_NOBODY)
         return error_set(error, "%s. To proceed anyway, run slotctl failover %s --%s --accept-loss",
             loss.text, finding_node_name(model, request->node).text,

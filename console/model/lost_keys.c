@@ -192,8 +192,7 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             if (had->missing_since == 0)
                 memcpy(
                     had->first_lacking_run_id, primary->run_id, sizeof had->first_lacking_run_id);
-            if (had->missing_since == 0 ||
-                recovery_waits_for_loading_replica(model, shard->primary))
+            if (had->missing_since == 0 || recovery_waits_for_replica(model, shard->primary))
                 had->missing_since = now;
             had->added = MAX(primary->figures.keys - (had->seen.keys - had->missing), 0);
             if (now - had->missing_since < LOST_KEYS_SETTLE_MS)

@@ -595,8 +595,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     if (fate.lost == 0 && !has_rolled_back && !lost_keys_was_abandoned(seen, node))
         fate.result = LOST_KEYS_NONE;
     else if (lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
-             recovery_waits_for_loading_replica(model, model_find_id(model, &node->id)) ||
-             awaits_holder)
+             recovery_waits_for_replica(model, model_find_id(model, &node->id)) || awaits_holder)
         fate.result = LOST_KEYS_MISSING;
     else if (fate.holder == MODEL_NOBODY)
         return fate;

@@ -693,9 +693,11 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.disk = recovery_disk_beside(node, recovery.copy);
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
-    for (unsigned r = 0;
-         r < lost_count && recovery.copy == RECOVERY_FULL_COPY && model_node_is_lost(node); r++) {
-        if (recovery_was_seen_diverged(model, model->nodes[lost[r]], model->nodes[replica])) {
+    for (unsigned r = 0; r < lost_count && recovery.copy == RECOVERY_FULL_COPY &&
+                         (model_node_is_lost(node) || node->figures.keys == 0);
+         r++) {
+        if (recovery_was_seen_diverged(model, model->nodes[lost[r]], model->nodes[replica]) ||
+            lost[r] == recovery_find_stalled_replica(model, primary)) {
             recovery.lost_has_more = true;
             recovery.lost_replica = lost[r];
         }
@@ -712,7 +714,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
                              recovery_is_last_copy(model, recovery.replica);
     recovery.needs_consent =
         recovery.undoes_writes || recovery.diverged != NULL ||
-        (recovery.lost_has_more && model_node_is_lost(node)) ||
+        (recovery.lost_has_more &&
+            (model_node_is_lost(node) || recovery.copy == RECOVERY_FULL_COPY)) ||
         (recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY &&
             (model_node_is_lost(node) || !recovery_is_last_copy(model, recovery.replica)));
     return recovery;

@@ -203,9 +203,11 @@ bool recovery_may_load_last_copy(const struct model *model, int replica); /* pos
 /* Whether a loading node uses an append-only file, which may have more keys halfway than at its
  * end. */
 bool recovery_may_replay_commands(const struct model_node *node);
-/* Whether the primary serves no clients, and has a replica that is loading its data and will then
- * take over if it has more. */
-bool recovery_waits_for_loading_replica(const struct model *model, int primary);
+/* For a slotd primary that has just restarted without keys, and serves no clients yet: a replica that doesn't answer, but may be a running slotd with the keys. MODEL_NOBODY: there is none. */
+int recovery_find_stalled_replica(const struct model *model, int primary);
+/* Whether the primary serves no clients, and has such a replica, or one that is loading its data and
+ * will then take over if it has more. */
+bool recovery_waits_for_replica(const struct model *model, int primary);
 /* Whether the replica would notice that its primary has come back empty, and keep its keys. Redis
  * and Valkey delete theirs, and slotd needs INFO from the primary. */
 bool recovery_notices_empty_primary(const struct model_node *replica);

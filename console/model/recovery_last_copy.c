@@ -359,11 +359,32 @@ bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
     return is_full && model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
 }
 
-bool recovery_waits_for_loading_replica(const struct model *model, int primary)
+/* A count of keys from an earlier run of slotctl may be long out of date. */
+static bool recovery_is_stalled_with_keys(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    return recovery_may_be_running(node) && !node->no_failover &&
+           recovery_may_run(model, node, "slotd") &&
+           (node->figures_at == 0 || node->figures.keys > 0);
+}
+
+int recovery_find_stalled_replica(const struct model *model, int primary)
+{
+    enum { SLACK_S = 3, DEFAULT_TIMEOUT_MS = 15000 };
+    const struct model_node *node = model->nodes[primary];
+    int64_t wait_s =
+        setting_number(&node->settings, SETTING_NODE_TIMEOUT, DEFAULT_TIMEOUT_MS) / 1000;
+    bool waits = finding_has_figures(node) && model_node_is_slotd(node) && !node->says_ok &&
+                 node->figures.keys == 0 && node->figures.uptime <= wait_s + SLACK_S;
+    return waits ? model_find_replica(model, primary, recovery_is_stalled_with_keys) : MODEL_NOBODY;
+}
+
+bool recovery_waits_for_replica(const struct model *model, int primary)
 {
     int replica = model_find_loading_replica(model, primary);
-    return replica != MODEL_NOBODY && model_node_is_slotd(model->nodes[replica]) &&
-           model_node_is_slotd(model->nodes[primary]) && !model->nodes[primary]->says_ok;
+    return (replica != MODEL_NOBODY && model_node_is_slotd(model->nodes[replica]) &&
+               model_node_is_slotd(model->nodes[primary]) && !model->nodes[primary]->says_ok) ||
+           recovery_find_stalled_replica(model, primary) != MODEL_NOBODY;
 }
 
 int recovery_find_last_copy(const struct model *model, int primary)

@@ -225,6 +225,10 @@ struct finding_text recovery_describe_loss(
             ? "any data that exists only on that replica or on %s is lost"
             : losses[recovery->copy],
         name.text);
+    if (recovery->copy == RECOVERY_FULL_COPY && recovery->lost_has_more &&
+        !recovery->undoes_writes && recovery->diverged == NULL)
+        text_print(loss, sizeof loss, "any data that exists only on %s or on %s is lost",
+            finding_node_name(model, recovery->lost_replica).text, name.text);
     struct format keys;
     if (recovery->undoes_writes && finding_has_figures(model->nodes[primary]))
         text_print(loss + strlen(loss), sizeof loss - strlen(loss), " (%s has %s)", name.text,
@@ -285,8 +289,9 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     enum model_aof aof = model->nodes[node]->figures.aof;
+    bool is_snapshot = disk == RECOVERY_DISK_OLD && aof == MODEL_AOF_OFF;
     bool is_copied = disk == RECOVERY_DISK_UNKNOWN ||
-                     (disk != RECOVERY_DISK_FULL && aof == MODEL_AOF_INCOMPLETE);
+                     (disk != RECOVERY_DISK_FULL && aof == MODEL_AOF_INCOMPLETE) || is_snapshot;
     if (model_node_is_lost(model->nodes[node]) && model_node_responds(model->nodes[node])) {
         text_print(text.text, sizeof text.text,
             model_node_is_loading(model->nodes[node])
@@ -310,11 +315,11 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
               "enabled that and no rewrite had finished)"
         : disk == RECOVERY_DISK_UNKNOWN
             ? " after you have copied its directory (with appendonly yes if it was writing a "
-              "complete append-only file, otherwise no)"
+              "complete append-only file, otherwise from its newest complete file)"
         : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
                                         "unless its log shows that the rewrite had finished)"
-        : disk == RECOVERY_DISK_OLD && aof == MODEL_AOF_OFF ? " with appendonly no"
-                                                            : "",
+        : is_snapshot                 ? " after you have copied its directory"
+                                      : "",
         is_copied || !recovery_start_deletes_strays(model, model->nodes[node])
             ? ""
             : ", but copy its files first (Valkey deletes any keys in the slots of other shards)");
@@ -490,12 +495,25 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
         return;
     }
+    bool is_awaited = recovery_find_stalled_replica(model, primary) == index;
+    if (is_awaited &&
+        (node->figures_at != 0 || node->last_seen.wall != 0)) { /* known to be slotd */
+        finding_advise(finding,
+            "get it to continue now, and don't kill it: it may have the only copy of the shard's "
+            "keys, "
+            "and can still take over from %s, which has none. Check its process: %s",
+            finding_node_name(model, primary).text, finding_stuck_reasons);
+        return;
+    }
     const char *why = recovery_explain_lack(model, index, primary);
     finding_advise(finding,
         "%sfirst copy its files: when it continues, its data will be replaced with that of %s%s%s. "
         "To save keys that are only in its memory, block its connections to the other nodes before "
         "it continues, and run SAVE on it. Then check its process: %s",
-        why != NULL ? "" : "if keys have been missing since it stopped answering, ",
+        is_awaited
+            ? "if it runs slotd, get it to continue now, so that it can take over. Otherwise, "
+        : why != NULL ? ""
+                      : "if keys have been missing since it stopped answering, ",
         finding_node_name(model, primary).text, why != NULL ? ", which " : "",
         why != NULL ? why : "", finding_stuck_reasons);
 }

@@ -318,7 +318,7 @@ static bool last_seen_settle_pending(json_t *entry, const struct model *model,
             &certain, "text", &text, "run_id", &run_id, "second_offset", &second_offset,
             "enough_keys", &enough) != 0 ||
         !finding_has_figures(primary) || primary->figures.loading ||
-        recovery_waits_for_loading_replica(model, shard->primary))
+        recovery_waits_for_replica(model, shard->primary))
         return false;
     for (unsigned m = 0; m < shard->member_count; m++)
         if (model->nodes[shard->members[m]]->figures.keys >= enough &&

@@ -490,6 +490,51 @@ Test(loss_reports, a_restart_before_a_failover_does_not_hide_the_loss, LONG_TEST
     lose_less_than_half(true);
 }
 
+/* The primary and one replica restart without keys, while the other replica hangs. */
+static void restart_while_a_replica_hangs(bool was_seen_full)
+{
+    cluster = cluster_start(1, 2, "cluster-node-timeout 600000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *stalled = cluster->nodes[1],
+                *empty = cluster->nodes[2];
+    int port = node_port(primary);
+    slotctl("-p %d check", port); /* it has no keys yet */
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(stalled, primary));
+    if (was_seen_full)
+        slotctl("-p %d check", port);
+    node_pause(stalled);
+    node_kill(empty);
+    node_kill(primary);
+    node_restart(primary);
+    node_restart(empty);
+    wait_until(20000, node_in_sync(empty, primary));
+    slotctl("-p %d --timeout 1 check", port);
+    cr_expect(slotctl_printed("follow the advice for its replica") &&
+                  slotctl_printed("get it to continue now") && !slotctl_printed("has lost"),
+        "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --timeout 1 --yes failover %d --force", port, node_port(empty)) == 1 &&
+                  slotctl_printed("--accept-loss"),
+        "%s", slotctl_output);
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "XDG_STATE_HOME=%s %s -p %d --timeout 1 check >%s",
+        scratch_path("other-user"), console_path(), port, scratch_path("unseen"));
+    cr_expect_not_null(
+        strstr(file_read(scratch_path("unseen"), NULL), "Otherwise, first copy its files"));
+    node_resume(stalled);
+    wait_until(20000, node_has_role(stalled, "master") && node_in_sync(primary, stalled));
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_primary_that_waits_for_a_stalled_replica_has_lost_nothing_yet, LONG_TEST)
+{
+    restart_while_a_replica_hangs(true);
+}
+
+Test(loss_reports, a_stalled_replica_may_have_more_keys_than_when_it_was_seen, LONG_TEST)
+{
+    restart_while_a_replica_hangs(false);
+}
+
 Test(loss_reports, nodes_that_share_their_files_are_reported, CASE_TEST)
 {
     cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
@@ -499,6 +544,11 @@ Test(loss_reports, nodes_that_share_their_files_are_reported, CASE_TEST)
         node_path(second, "nodes.conf"), node_path(first, ""));
     node_restart(second);
     expect_found(node_port(first), "files-shared", "warning", "dir and dbfilename");
+    const char *enabling[] = { "appendonly yes", "save '60 1'" };
+    for (int i = 0; i < 2; i++)
+        cr_expect(slotctl("-p %d --yes config set %s", node_port(first), enabling[i]) == 1 &&
+                      slotctl_printed("the same file"),
+            "%s", slotctl_output);
     node_expect(second, "OK", "CONFIG SET dbfilename other.rdb");
     slotctl_wait_clean(cluster);
 

@@ -642,7 +642,7 @@ Test(console_model, slots_without_a_living_node_are_reported)
         "you can, get the unreachable node to answer again, and repeat slotctl check. Otherwise, "
         "start 7002 again "
         "after you have copied its directory (with appendonly yes if it was writing a complete "
-        "append-only file, otherwise no): no "
+        "append-only file, otherwise from its newest complete file): no "
         "other node is known to have its keys");
 }
 

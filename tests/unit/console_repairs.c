@@ -1004,9 +1004,10 @@ Test(console_repairs, give_up_the_slots_of_a_lost_primary_only_if_that_is_accept
     model->merged_wall = 1700000000000 + LATE_MS;
     findings_update(model, LATE_MS, 1700000000000 + LATE_MS);
     lost = fake_cluster_finding(model, "slots-not-served");
-    cr_assert_str_eq(lost->advice, "start 7002 again after you have copied its directory (with "
-                                   "appendonly yes if it was writing a complete append-only file, "
-                                   "otherwise no): no other node is known to have its keys");
+    cr_assert_str_eq(lost->advice,
+        "start 7002 again after you have copied its directory (with "
+        "appendonly yes if it was writing a complete append-only file, otherwise from its newest "
+        "complete file): no other node is known to have its keys");
     cr_assert_not(plan_repair(model, lost, NULL, &plan, &error));
     cr_expect(strstr(error.text, "First start 7002 again after you have copied") != NULL, "%s",
         error.text);
