@@ -483,6 +483,9 @@ static void build_read_replicas(
             continue;
         address.port = (uint16_t)port;
         int replica = model_find_address(model, &address);
+        if (replica != MODEL_NOBODY && node_id_is_set(&model->nodes[replica]->id) &&
+            !node_id_equal(&model->nodes[replica]->primary, &primary->id))
+            replica = MODEL_NOBODY; /* behind NAT, the address may be that of another member */
         if (replica != MODEL_NOBODY) {
             int64_t lag = primary->figures.offset - offset;
             model->nodes[replica]->told_lag = strcmp(state, "online") != 0 ? -1 : lag > 0 ? lag : 0;

@@ -138,6 +138,8 @@ struct move_replicas {
     int64_t offset;               /* that a replica must have reached; -1: not known yet */
     int64_t since;                /* client_now() when the query began */
     int look_ms;                  /* until it is repeated */
+    /* In the target's last reply. */
+    char current_replid[NODE_ID_LEN + 1];
     bool are_absent;    /* a replica may be running, but the last query found none to wait for */
     bool told, gave_up; /* the user knows of the wait; it took too long */
     struct event *timer;
@@ -145,6 +147,7 @@ struct move_replicas {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */
         bool asked, unreachable;
+        bool is_member; /* of the cluster; otherwise any server may have its address */
     } nodes[PLAN_REPLICAS_MAX];
 };
 

@@ -201,21 +201,27 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
     struct move_replica *replica = context;
     struct operation *operation = replica->operation;
     struct move_replicas *replicas = &operation->move->replicas;
-    struct bytes info, link;
+    struct bytes info, link, replid;
+    bool has_info = answer->error == NULL && reply_text(answer->reply, &info);
+    bool is_target_stream = has_info && reply_field(info, "master_replid", &replid) &&
+                            bytes_is(replid, replicas->current_replid);
     replica->asked = false;
     replica->unreachable = !answer->connected || answer->result == CLIENT_NO_LOGIN ||
                            answer->result == CLIENT_NO_TLS || answer->result == CLIENT_REJECTED ||
-                           reply_is_error(answer->reply);
+                           reply_is_error(answer->reply) ||
+                           (has_info && !is_target_stream && !replica->is_member);
     if (operation->report.outcome == OPERATION_RUNNING && replicas->offset >= 0 &&
-        answer->error == NULL && reply_text(answer->reply, &info) &&
-        reply_field(info, "master_link_status", &link) && bytes_is(link, "up") &&
+        is_target_stream && reply_field(info, "master_link_status", &link) &&
+        bytes_is(link, "up") &&
         reply_field_number(info, "slave_repl_offset", -1) >= replicas->offset)
         step_replicas_end_query(operation, true);
 }
 
-static void step_replicas_ask_one(
-    struct operation *operation, unsigned number, const struct address *address)
+/* member: NULL if the server at the listed address is to be asked. */
+static void step_replicas_ask_one(struct operation *operation, unsigned number,
+    const struct address *listed, const struct model_node *member)
 {
+    const struct address *address = member != NULL ? &member->address : listed;
     struct move_replica *replica = &operation->move->replicas.nodes[number];
     if (replica->asked)
         return;
@@ -224,6 +230,7 @@ static void step_replicas_ask_one(
     client_node_set_address(replica->connection, address);
     replica->operation = operation;
     replica->asked = true;
+    replica->is_member = member != NULL;
     client_node_send_words(replica->connection, operation->options.request_ms,
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
 }
@@ -270,26 +277,47 @@ static struct listed_replica step_replicas_parse(struct bytes info, unsigned num
     return listed;
 }
 
-/* Whether it could be elected, now or once it responds. An unknown address may be that of a
- * server outside the cluster; but behind NAT, it may also be that of a member which isn't known to
- * be disconnected. */
-static bool step_replicas_may_stand(const struct operation *operation, const struct address *listed)
+static bool step_replicas_may_be_connected(const struct model_node *node)
+{
+    return node->contact != MODEL_PORT_CLOSED &&
+           (!finding_has_figures(node) || node->figures.link_up);
+}
+
+/* Whether it could be elected, now or once it responds. member: NULL for a server outside the
+ * cluster. */
+static bool step_replicas_may_stand(
+    const struct operation *operation, const struct model_node *member)
+{
+    return member != NULL &&
+           (model_node_is_lost(member) ? !member->no_failover
+                                       : takeover_will_stand(operation->options.model, member));
+}
+
+/* Finds the replica of the target that is listed at each address, or NULL. Behind NAT, or if a
+ * replica connects from another interface, that address leads elsewhere. Such entries go to the
+ * remaining replicas that may be connected, in any order. */
+static void step_replicas_find_members(const struct operation *operation,
+    const struct listed_replica *listed, const struct model_node **members)
 {
     const struct model *model = operation->options.model;
     const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    bool any = false;
-    for (size_t i = 0; i < model->node_count && listed->port != 0; i++) {
-        const struct model_node *node = model->nodes[i];
+    const struct model_node *rest[PLAN_REPLICAS_MAX];
+    unsigned count = 0;
+    for (size_t n = 0; n < model->node_count; n++) {
+        const struct model_node *node = model->nodes[n];
         if (!node->replica || !node_id_equal(&node->primary, target))
             continue;
-        bool stands =
-            model_node_is_lost(node) ? !node->no_failover : takeover_will_stand(model, node);
-        if (address_equal(&node->address, listed))
-            return stands;
-        any |= stands && (node->contact != MODEL_PORT_CLOSED &&
-                             (!finding_has_figures(node) || node->figures.link_up));
+        unsigned i = 0;
+        while (i < PLAN_REPLICAS_MAX && !address_equal(&node->address, &listed[i].address))
+            i++;
+        if (i < PLAN_REPLICAS_MAX)
+            members[i] = node;
+        else if (count < PLAN_REPLICAS_MAX && step_replicas_may_be_connected(node))
+            rest[count++] = node;
     }
-    return any;
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX && count > 0; i++)
+        if (members[i] == NULL && listed[i].address.port != 0)
+            members[i] = rest[--count];
 }
 
 /* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. The
@@ -300,15 +328,17 @@ static bool step_replicas_ask_listed(struct operation *operation, struct bytes i
     struct move_replicas *replicas = &operation->move->replicas;
     struct listed_replica listed[PLAN_REPLICAS_MAX];
     bool must_stand = step_replicas_may_be_elected(operation), any = false;
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
+    const struct model_node *members[PLAN_REPLICAS_MAX] = { NULL };
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++)
         listed[i] = step_replicas_parse(info, i);
-        must_stand |= step_replicas_may_stand(operation, &listed[i].address);
-    }
+    step_replicas_find_members(operation, listed, members);
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++)
+        must_stand |= listed[i].address.port != 0 && step_replicas_may_stand(operation, members[i]);
     for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
         if (listed[i].address.port == 0 ||
-            (must_stand && !step_replicas_may_stand(operation, &listed[i].address)))
+            (must_stand && !step_replicas_may_stand(operation, members[i])))
             continue;
-        step_replicas_ask_one(operation, i, &listed[i].address);
+        step_replicas_ask_one(operation, i, &listed[i].address, members[i]);
         if (replicas->nodes[i].unreachable && listed[i].offset >= replicas->offset)
             return false;
         any = true;
@@ -322,13 +352,15 @@ static void step_replicas_read_offset(struct operation *operation, struct bytes 
 {
     struct move_replicas *replicas = &operation->move->replicas;
     int64_t offset = reply_field_number(info, "master_repl_offset", 0);
-    struct bytes replid;
+    struct bytes replid = { "", 0 };
+    reply_field(info, "master_replid", &replid);
+    text_print(replicas->current_replid, sizeof replicas->current_replid, "%.*s",
+        BYTES_SHOWN(replid, NODE_ID_LEN));
     if (replicas->offset < 0)
         replicas->offset = offset;
     bool is_first = replicas->replid[0] == '\0' && step_replicas_may_miss_keys(operation);
     if ((replicas->asking <= replicas->recorded && !is_first) ||
-        step_replicas_count(operation) == 0 || !reply_field(info, "master_replid", &replid) ||
-        replid.len != NODE_ID_LEN)
+        step_replicas_count(operation) == 0 || replid.len != NODE_ID_LEN)
         return;
     text_print(replicas->replid, sizeof replicas->replid, "%.*s", NODE_ID_LEN, replid.data);
     replicas->recorded = replicas->asking;

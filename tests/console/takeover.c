@@ -771,3 +771,36 @@ Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
     cluster_wait_ok(cluster, 60000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 100), 0);
 }
+
+/* As behind NAT, the target lists its replica under an address at which another node answers: the
+ * source, and then a replica of the source, whose offset is higher. */
+Test(console_takeover, a_move_asks_the_replica_of_its_target_at_its_cluster_address, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, target),
+                *others[] = { source, cluster_replica_of(cluster, source) };
+    const char *output = scratch_path("reshard");
+    int status = 0;
+    cluster_fill(cluster, "{06S}", 1000);
+    for (int i = 0; i < 2; i++) {
+        node_expect(replica, "OK", "CONFIG SET replica-announce-port %d", node_port(others[i]));
+        node_expect(target, "1", "CLIENT KILL TYPE replica");
+        wait_until(20000, strstr(node_text(target, "INFO replication"),
+                              scratch_printf("port=%d,state=online", node_port(others[i]))));
+        wait_until(20000, node_in_sync(replica, target));
+        if (i == 0)
+            cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 1-9 --move-method keys",
+                             node_port(source), node_port(target)),
+                0, "%s", slotctl_output);
+    }
+    node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(target, "OK", "SET {a}behind 1");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range 10-19 --move-method keys",
+                    node_port(source), node_port(target)));
+    wait_until(30000, has_text(output, "waiting until a replica"));
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
