@@ -38,10 +38,12 @@ static void health_update_sync_delay(struct cluster *cluster)
     cluster->health.delays_syncs = delays;
 }
 
+/* A primary that is importing its first slot can be replaced, too. */
 static void health_update_refusal(struct cluster *cluster)
 {
-    bool refuses = cluster->health.had_replicas && node_votes(cluster->myself) &&
-                   health_awaits_replica(cluster);
+    bool has_slots = node_votes(cluster->myself) ||
+                     (node_is_primary(cluster->myself) && cluster->slots.moves > 0);
+    bool refuses = cluster->health.had_replicas && has_slots && health_awaits_replica(cluster);
     cluster->revision += refuses != cluster->health.awaits_replica;
     cluster->health.awaits_replica = refuses;
 }

@@ -188,6 +188,21 @@ static struct cluster *start_with_new_shard(void)
     return cluster;
 }
 
+Test(last_copy_primary, importer_of_a_first_slot_waits_for_a_stalled_replica, CASE_TEST)
+{
+    struct cluster *cluster = start_with_new_shard();
+    struct node *primary = cluster->nodes[2], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(primary, "OK", "CLUSTER SAVECONFIG");
+    node_pause(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_info_number(primary, "loading") == 0);
+    node_expect(primary, "-CLUSTERDOWN*", "CLUSTER COUNTKEYSINSLOT 3300");
+    node_expect(primary, "-CLUSTERDOWN*", "FLUSHALL");
+    node_resume(replica);
+}
+
 /* It wouldn't follow the replica, so the shard would have two primaries. Nor may the replica wait
  * for an import to begin: it would then be elected without the imported keys. */
 Test(last_copy_primary, primary_without_slots_or_imports_is_not_replaced, CASE_TEST)
