@@ -10,6 +10,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include <string.h>
 
 enum {
     LOOK_KEYS = 100,
@@ -41,7 +42,8 @@ static bool import_take_answer(
         import->moving |= redirect.ask;
     } else if (reply_error_is(answer->reply, "CLUSTERDOWN")) {
         key->redirected = true;
-    } else if (!may_refuse && reply_error_is(answer->reply, "NOPERM")) {
+    } else if (!may_refuse && reply_error_is(answer->reply, "NOPERM") &&
+               strstr(answer->error, " key") != NULL) {
         struct error error;
         error_set(&error, "%s. The user on the source must be allowed to read all keys (~*)",
             answer->error);
