@@ -13,9 +13,9 @@ struct config_loss {
 };
 
 /* Finds out whether the values would make nodes evict keys, overwrite a file that may still hold
- * missing keys, share a data file, or let a replica synchronize or take over with a loss. to: the new values, as
- * strings by node ID. known: an earlier result, or NULL. Its kinds are left out, unless the
- * evictions have more than doubled. */
+ * missing keys, share a data file, or let a replica synchronize or take over with a loss. to: the
+ * new values, as strings by node ID. known: an earlier result, or NULL. Its kinds are left out,
+ * unless the evictions have more than doubled. */
 struct config_loss config_loss_find(const struct model *model, const char *directive,
     const json_t *to, const struct config_loss *known);
 /* Whether nodes would begin to share a file if all had this value. */

@@ -120,10 +120,8 @@ bool guard_check_repair_save(const struct model *model, int index, struct error 
     return guard_check_save(model, index, error) &&
            (!model->has_uncounted_move || model->nodes[index]->figures.save_failed ||
                error_set(error, "the keys of an earlier slot move can't be counted yet, and this "
-                                "node's RDB file may "
-                                "have the last copy of them. Repair the other findings first, or "
-                                "copy that file and "
-                                "run BGSAVE yourself"));
+                                "node's RDB file may have the last copy of them. Repair the other "
+                                "findings first, or copy that file and run BGSAVE yourself"));
 }
 
 /* A node that hasn't saved yet reports its start as the time of its last save. */

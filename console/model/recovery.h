@@ -203,7 +203,8 @@ bool recovery_may_load_last_copy(const struct model *model, int replica); /* pos
 /* Whether a loading node uses an append-only file, which may have more keys halfway than at its
  * end. */
 bool recovery_may_replay_commands(const struct model_node *node);
-/* For a slotd primary that has just restarted without keys, and serves no clients yet: a replica that doesn't answer, but may be a running slotd with the keys. MODEL_NOBODY: there is none. */
+/* For a slotd primary that has just restarted without keys, and serves no clients yet: a replica
+ * that doesn't answer, but may be a running slotd with the keys. MODEL_NOBODY: there is none. */
 int recovery_find_stalled_replica(const struct model *model, int primary);
 /* Whether the primary serves no clients, and has such a replica, or one that is loading its data and
  * will then take over if it has more. */

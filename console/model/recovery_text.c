@@ -496,12 +496,11 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         return;
     }
     bool is_awaited = recovery_find_stalled_replica(model, primary) == index;
-    if (is_awaited &&
-        (node->figures_at != 0 || node->last_seen.wall != 0)) { /* known to be slotd */
+    bool has_known_version = node->figures_at != 0 || node->last_seen.wall != 0;
+    if (is_awaited && has_known_version) {
         finding_advise(finding,
             "get it to continue now, and don't kill it: it may have the only copy of the shard's "
-            "keys, "
-            "and can still take over from %s, which has none. Check its process: %s",
+            "keys, and can still take over from %s, which has none. Check its process: %s",
             finding_node_name(model, primary).text, finding_stuck_reasons);
         return;
     }

@@ -12,15 +12,14 @@ struct health {
     bool ok;
     bool starting;           /* has not been ok since the start */
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
-    int64_t
-        empty_delay_end; /* until then, one without data waits for replicas that may be running */
-    int64_t sync_delay_end; /* it sends no snapshots until then */
-    bool delays_syncs;      /* as of the last check */
-    bool had_replicas;      /* at the start, its shard had other nodes */
-    bool awaits_replica;    /* cluster_awaits_replica, as of the last check */
-    int64_t minority_time;  /* when too few primaries were last reachable; 0: never */
-    int64_t successor_end;  /* until then it waits for its successor to take its last slots */
-    unsigned size;          /* primaries with slots: those that vote */
+    int64_t empty_delay_end; /* one without keys may wait for its replicas until then */
+    int64_t sync_delay_end;  /* it sends no snapshots until then */
+    bool delays_syncs;       /* as of the last check */
+    bool had_replicas;       /* at the start, its shard had other nodes */
+    bool awaits_replica;     /* cluster_awaits_replica, as of the last check */
+    int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
+    int64_t successor_end;   /* until then it waits for its successor to take its last slots */
+    unsigned size;           /* primaries with slots: those that vote */
 };
 
 /* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */

@@ -103,8 +103,8 @@ static void cluster_command_replicas(struct call *call)
 
 /* ---- Keys of a slot ---- */
 
-/* A tool that finds no keys at one end of an open slot gives the slot to the other. But a primary that has just
- * restarted may lack keys that its replica has. */
+/* A tool that finds no keys at one end of an open slot gives the slot to the other. But a primary
+ * that has just restarted may lack keys that its replica has. */
 static bool cluster_command_check_keys_known(struct call *call, struct slot *slot)
 {
     if (!(condition_all() & CONDITION_AWAITS_REPLICA))
