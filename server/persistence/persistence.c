@@ -158,7 +158,7 @@ static bool persistence_has_served(void)
     return has_served;
 }
 
-/* Written by worker 0: the changes from before it served, and when that began (monotonic; 0: not
+/* Written by worker 0: the changes from before it served as a primary, and when that began (monotonic; 0: not
  * yet). */
 static _Atomic uint64_t early_changes;
 static _Atomic int64_t serving_since_ms;
@@ -166,12 +166,14 @@ static _Atomic int64_t serving_since_ms;
 static void persistence_watch_start(void)
 {
     uint64_t changes = rdb_save_figures().changes_since_load;
-    if (atomic_load(&serving_since_ms) == 0 && persistence_has_served())
-        atomic_store(&serving_since_ms, clock_monotonic_ms());
-    if (condition_all() & CONDITION_REPLICA)
+    if (condition_all() & CONDITION_REPLICA) {
         atomic_store(&early_changes, 0);
-    else if (!persistence_has_served())
+        atomic_store(&serving_since_ms, 0);
+    } else if (!persistence_has_served()) {
         atomic_store(&early_changes, changes);
+    } else if (atomic_load(&serving_since_ms) == 0) {
+        atomic_store(&serving_since_ms, clock_monotonic_ms());
+    }
 }
 
 static uint64_t persistence_count_served_changes(void)

@@ -246,14 +246,24 @@ static bool lost_data_has_known_position(
                lost_data_find_number(info, "\nsecond_repl_offset:") <= history->second_offset);
 }
 
+static bool lost_data_has_empty_file(struct bytes info, const struct lost_data_answer *answer)
+{
+    return answer->loaded == LOADED_RDB && answer->started_empty &&
+           lost_data_find_number(info, "\nrdb_last_load_keys_expired:") == 0;
+}
+
 /* For a primary that has started with an RDB file. */
 static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer, bool is_recent)
 {
     int64_t offset = lost_data_find_number(info, "\nsecond_repl_offset:");
     enum lack lack = lost_data_compare(question, offset - 1);
+    /* If the file had no keys, the bytes that follow it must have created those that are here. */
     if (lost_data_has_known_position(info, question))
-        return lack;
+        return lack == LACK_PERHAPS && lost_data_has_empty_file(info, answer) &&
+                       data_set_count_keys() > 0
+                   ? LACK_YES
+                   : lack;
     /* The offset stands still while a primary has no backlog, so an older file can have this one.
      * slotd records it even in a file without a position. */
     bool is_slotd = lost_data_is_slotd(info);
@@ -356,9 +366,8 @@ static bool lost_data_predates_election(struct bytes info,
 static bool lost_data_has_flushed_file(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer)
 {
-    return answer->has_restarted && !question->is_elected && answer->loaded == LOADED_RDB &&
-           answer->started_empty &&
-           lost_data_find_number(info, "\nrdb_last_load_keys_expired:") == 0 &&
+    return answer->has_restarted && !question->is_elected &&
+           lost_data_has_empty_file(info, answer) &&
            (lost_data_is_clearly_less(answer->keys) ||
                lost_data_find_start(info, answer) >= question->current_ms) &&
            lost_data_has_known_position(info, question) &&

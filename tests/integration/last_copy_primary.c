@@ -116,6 +116,13 @@ Test(last_copy_primary, primary_with_an_empty_file_waits_for_a_stalled_replica, 
     restart_while_replica_stalls(true);
 }
 
+Test(last_copy_primary, time_as_a_replica_does_not_count_as_serving_clients, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    wait_until(20000, node_info_number(cluster->nodes[0], "serving_seconds") >= 2);
+    cr_expect_eq(node_info_number(cluster->nodes[1], "serving_seconds"), 0);
+}
+
 /* The node timeout is longer than the test's time limit. */
 Test(last_copy_primary, empty_primary_counts_a_replica_that_announces_another_address, LONG_TEST)
 {

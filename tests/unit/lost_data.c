@@ -83,6 +83,17 @@ Test(lost_data, new_keys_do_not_hide_a_flush_in_the_rdb_file_of_redis)
     cr_expect_eq(judge(REFILLED "50"), LOST_DATA_NONE, "a promoted replica");
 }
 
+/* The replica has its keys from a snapshot, so it has seen none of the writes in the stream. */
+Test(lost_data, empty_rdb_file_just_before_the_snapshot_of_the_replica_lacks_its_keys)
+{
+#define JUST_BEFORE                                                                                \
+    "master_replid2:" STREAM "\r\nsecond_repl_offset:4901\r\nrdb_last_load_keys_loaded:"
+    question.written_offset = 0;
+    question.unseen_offset = 5000;
+    cr_expect_eq(judge(JUST_BEFORE "0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(JUST_BEFORE "1"), LOST_DATA_LATE);
+}
+
 Test(lost_data, rdb_file_whose_keys_have_expired_counts_as_a_file)
 {
     question.current_ms = 0;
