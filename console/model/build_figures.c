@@ -469,7 +469,8 @@ static void build_read_replicas(
     struct bytes value;
     char field[16], text[200];
     uint16_t unknown[MODEL_REPLICAS_MAX];
-    unsigned unknown_count = 0, alive = 0;
+    int known[MODEL_REPLICAS_MAX];
+    unsigned known_count = 0, unknown_count = 0, alive = 0;
     for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++) {
         struct address address = { 0 };
         char state[16];
@@ -486,7 +487,13 @@ static void build_read_replicas(
         if (replica != MODEL_NOBODY && node_id_is_set(&model->nodes[replica]->id) &&
             !node_id_equal(&model->nodes[replica]->primary, &primary->id))
             replica = MODEL_NOBODY; /* behind NAT, the address may be that of another member */
-        if (replica != MODEL_NOBODY) {
+        bool is_ambiguous = false;  /* a sibling is listed at the same address */
+        for (unsigned earlier = 0; earlier < known_count; earlier++)
+            is_ambiguous |= known[earlier] == replica;
+        if (is_ambiguous) {
+            model->nodes[replica]->told_lag_at = 0;
+        } else if (replica != MODEL_NOBODY) {
+            known[known_count++] = replica;
             int64_t lag = primary->figures.offset - offset;
             model->nodes[replica]->told_lag = strcmp(state, "online") != 0 ? -1 : lag > 0 ? lag : 0;
             model->nodes[replica]->told_lag_at = now;

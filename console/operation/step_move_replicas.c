@@ -24,9 +24,11 @@
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 enum {
     AHEAD = 8,
+    WITNESSES_MAX = 2 * MODEL_REPLICAS_MAX + 1,
     LOOK_MS = 1, /* until the next query; doubles each time */
     LOOK_MAX_MS = 100,
     TELL_MS = 1000,  /* when the user is told of the wait */
@@ -217,22 +219,24 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
         step_replicas_end_query(operation, true);
 }
 
-/* member: NULL if the server at the listed address is to be asked. */
-static void step_replicas_ask_one(struct operation *operation, unsigned number,
-    const struct address *listed, const struct model_node *member)
+/* Returns whether the last attempt to ask the server at this address has failed. */
+static bool step_replicas_ask_one(
+    struct operation *operation, unsigned number, const struct address *address, bool is_member)
 {
-    const struct address *address = member != NULL ? &member->address : listed;
     struct move_replica *replica = &operation->move->replicas.nodes[number];
-    if (replica->asked)
-        return;
     if (replica->connection == NULL)
         replica->connection = client_node_new(operation->client, address);
+    bool is_same = address_equal(client_node_address(replica->connection), address);
+    if (replica->asked)
+        return is_same && replica->unreachable;
+    replica->unreachable &= is_same;
     client_node_set_address(replica->connection, address);
     replica->operation = operation;
     replica->asked = true;
-    replica->is_member = member != NULL;
+    replica->is_member = is_member;
     client_node_send_words(replica->connection, operation->options.request_ms,
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
+    return replica->unreachable;
 }
 
 /* A replica that has lost its connection can still be elected for a while. */
@@ -277,74 +281,94 @@ static struct listed_replica step_replicas_parse(struct bytes info, unsigned num
     return listed;
 }
 
-static bool step_replicas_may_be_connected(const struct model_node *node)
+/* A server that may confirm the arrivals. */
+struct witness {
+    struct address address; /* at which it is asked; port 0: it isn't */
+    int64_t offset;         /* that the target lists for it; -1: none is known */
+    bool is_member, may_stand;
+};
+
+/* Whether it could be elected, now or once it responds. */
+static bool step_replicas_may_stand(const struct model *model, const struct model_node *member)
 {
-    return node->contact != MODEL_PORT_CLOSED &&
-           (!finding_has_figures(node) || node->figures.link_up);
+    return model_node_is_lost(member) ? !member->no_failover : takeover_will_stand(model, member);
 }
 
-/* Whether it could be elected, now or once it responds. member: NULL for a server outside the
- * cluster. */
-static bool step_replicas_may_stand(
-    const struct operation *operation, const struct model_node *member)
+/* The only entry with this address, or NULL. */
+static struct listed_replica *step_replicas_find_entry(
+    struct listed_replica *listed, const struct address *address)
 {
-    return member != NULL &&
-           (model_node_is_lost(member) ? !member->no_failover
-                                       : takeover_will_stand(operation->options.model, member));
+    struct listed_replica *found = NULL;
+    unsigned count = 0;
+    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++)
+        if (listed[i].address.port != 0 && address_equal(&listed[i].address, address) &&
+            count++ == 0)
+            found = &listed[i];
+    return count == 1 ? found : NULL;
 }
 
-/* Finds the replica of the target that is listed at each address, or NULL. Behind NAT, or if a
- * replica connects from another interface, that address leads elsewhere. Such entries go to the
- * remaining replicas that may be connected, in any order. */
-static void step_replicas_find_members(const struct operation *operation,
-    const struct listed_replica *listed, const struct model_node **members)
+/* Behind NAT, the target lists a member under an address that leads elsewhere, so members are asked
+ * at their cluster addresses. One that doesn't answer there may be any of the remaining entries, or
+ * may have been dropped: only the lowest of their offsets holds for it. Returns the number of
+ * witnesses. */
+static unsigned step_replicas_find_witnesses(
+    const struct operation *operation, struct bytes info, struct witness witnesses[WITNESSES_MAX])
 {
     const struct model *model = operation->options.model;
     const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    const struct model_node *rest[PLAN_REPLICAS_MAX];
+    struct listed_replica listed[MODEL_REPLICAS_MAX];
+    struct witness silent = { .offset = INT64_MAX };
     unsigned count = 0;
-    for (size_t n = 0; n < model->node_count; n++) {
+    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++)
+        listed[i] = step_replicas_parse(info, i);
+    for (size_t n = 0; n < model->node_count && count < MODEL_REPLICAS_MAX; n++) {
         const struct model_node *node = model->nodes[n];
         if (!node->replica || !node_id_equal(&node->primary, target))
             continue;
-        unsigned i = 0;
-        while (i < PLAN_REPLICAS_MAX && !address_equal(&node->address, &listed[i].address))
-            i++;
-        if (i < PLAN_REPLICAS_MAX)
-            members[i] = node;
-        else if (count < PLAN_REPLICAS_MAX && step_replicas_may_be_connected(node))
-            rest[count++] = node;
+        struct listed_replica *entry = step_replicas_find_entry(listed, &node->address);
+        bool may_stand = step_replicas_may_stand(model, node);
+        if (entry != NULL || (finding_has_figures(node) && node->figures.link_up))
+            witnesses[count++] = (struct witness){ node->address,
+                entry != NULL ? entry->offset : -1, true, may_stand };
+        else if (!finding_has_figures(node) && node->contact != MODEL_PORT_CLOSED)
+            silent.may_stand |= may_stand;
+        if (entry != NULL)
+            entry->address.port = 0;
     }
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX && count > 0; i++)
-        if (members[i] == NULL && listed[i].address.port != 0)
-            members[i] = rest[--count];
+    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++) {
+        if (listed[i].address.port == 0)
+            continue;
+        witnesses[count++] = (struct witness){ listed[i].address, listed[i].offset };
+        silent.offset = MIN(silent.offset, listed[i].offset);
+    }
+    if (silent.may_stand && silent.offset != INT64_MAX)
+        witnesses[count++] = silent;
+    return count;
 }
 
-/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. The
- * listed offset is used only if slotctl can't connect to the replica or is refused by it: a replica
- * that hangs may have all keys, but hears of no slots. */
+/* Asks the target's replicas. Returns whether their answers have to be awaited. The listed offset
+ * is used only if slotctl can't connect to the replica or is refused by it: a replica that hangs may
+ * have all keys, but hears of no slots. */
 static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
 {
     struct move_replicas *replicas = &operation->move->replicas;
-    struct listed_replica listed[PLAN_REPLICAS_MAX];
-    bool must_stand = step_replicas_may_be_elected(operation), any = false;
-    const struct model_node *members[PLAN_REPLICAS_MAX] = { NULL };
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++)
-        listed[i] = step_replicas_parse(info, i);
-    step_replicas_find_members(operation, listed, members);
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++)
-        must_stand |= listed[i].address.port != 0 && step_replicas_may_stand(operation, members[i]);
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
-        if (listed[i].address.port == 0 ||
-            (must_stand && !step_replicas_may_stand(operation, members[i])))
+    struct witness witnesses[WITNESSES_MAX];
+    unsigned count = step_replicas_find_witnesses(operation, info, witnesses), asked = 0;
+    bool must_stand = step_replicas_may_be_elected(operation);
+    for (unsigned i = 0; i < count; i++)
+        must_stand |= witnesses[i].may_stand;
+    for (const struct witness *one = witnesses; one < witnesses + count; one++) {
+        if (must_stand && !one->may_stand)
             continue;
-        step_replicas_ask_one(operation, i, &listed[i].address, members[i]);
-        if (replicas->nodes[i].unreachable && listed[i].offset >= replicas->offset)
+        bool is_unreachable =
+            one->address.port == 0 ||
+            (asked < PLAN_REPLICAS_MAX &&
+                step_replicas_ask_one(operation, asked++, &one->address, one->is_member));
+        if (is_unreachable && one->offset >= replicas->offset)
             return false;
-        any = true;
     }
-    replicas->are_absent = !must_stand && !any && step_replicas_any_may_run(operation);
-    return must_stand || any;
+    replicas->are_absent = !must_stand && count == 0 && step_replicas_any_may_run(operation);
+    return must_stand || count > 0;
 }
 
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */

@@ -804,3 +804,28 @@ Test(console_takeover, a_move_asks_the_replica_of_its_target_at_its_cluster_addr
     wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
+
+/* The only entry in the target's INFO has the address of neither replica. */
+Test(console_takeover, a_dropped_replica_is_not_taken_for_its_sibling_behind_nat, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(1, 2, "cluster-node-timeout 8000\ncluster-allow-replica-migration no\n");
+    struct node *target = cluster->nodes[0], *source = cluster_add_node(cluster, NULL);
+    int port = node_port(target);
+    cluster_meet_node(cluster, source);
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-9", port, node_port(source)), 0,
+        "%s", slotctl_output);
+    for (int hung = 1; hung <= 2; hung++) {
+        struct node *healthy = cluster->nodes[3 - hung];
+        node_expect(
+            healthy, "OK", "CONFIG SET replica-announce-ip 127.0.0.9 replica-announce-port 1");
+        node_pause(cluster->nodes[hung]);
+        node_text(target, "CLIENT KILL TYPE replica");
+        wait_until(40000,
+            node_in_sync(healthy, target) && cluster_sees(target, cluster->nodes[hung], "fail"));
+        cr_expect_eq(
+            slotctl("-p %d --yes reshard --to %d --range %d --move-method keys", port, port, hung),
+            0, "%s", slotctl_output);
+        node_resume(cluster->nodes[hung]);
+    }
+}

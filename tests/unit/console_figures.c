@@ -131,6 +131,23 @@ static const char whole_info[] =
     "CPU\r\nused_cpu_sys:48.1\r\n\r\n"
     "# Keyspace\r\ndb0:keys=49,expires=50,avg_ttl=53,subexpiry=54";
 
+/* Behind NAT, a primary may list a replica under the address of another node. */
+Test(console_figures, lag_is_not_taken_from_the_entry_of_another_replica)
+{
+    struct model_node *replica = model->nodes[REPLICA];
+    char entry[100], info[300];
+    snprintf(entry, sizeof entry, "ip=%s,port=%u,state=online,offset=5,lag=0\r\n",
+        replica->address.ip, replica->address.port);
+    snprintf(info, sizeof info, "role:master\r\nslave0:%s", entry);
+    model_build_info(model, OTHER, bytes_of(info), NOW);
+    cr_expect_eq(replica->told_lag_at, 0);
+    model_build_info(model, PRIMARY, bytes_of(info), NOW);
+    cr_expect_eq(replica->told_lag_at, NOW);
+    snprintf(info, sizeof info, "role:master\r\nslave0:%sslave1:%s", entry, entry);
+    model_build_info(model, PRIMARY, bytes_of(info), NOW);
+    cr_expect_eq(replica->told_lag_at, 0);
+}
+
 Test(console_figures, info_that_is_cut_says_the_same)
 {
     struct buffer cut = { 0 };
@@ -142,6 +159,7 @@ Test(console_figures, info_that_is_cut_says_the_same)
     model_build_info(model, PRIMARY, bytes_of(whole_info), NOW);
     int64_t lag = replica->told_lag;
     replica->told_lag = -1;
+    replica->primary = same->id;
     model_build_info(model, OTHER, buffer_bytes(&cut), NOW);
     cr_assert_eq(memcmp(&whole->figures, &same->figures, sizeof whole->figures), 0);
     cr_assert_eq(memcmp(&whole->settings, &same->settings, sizeof whole->settings), 0);
