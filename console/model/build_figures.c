@@ -487,12 +487,10 @@ static void build_read_replicas(
         if (replica != MODEL_NOBODY && node_id_is_set(&model->nodes[replica]->id) &&
             !node_id_equal(&model->nodes[replica]->primary, &primary->id))
             replica = MODEL_NOBODY; /* behind NAT, the address may be that of another member */
-        bool is_ambiguous = false;  /* a sibling is listed at the same address */
-        for (unsigned earlier = 0; earlier < known_count; earlier++)
-            is_ambiguous |= known[earlier] == replica;
-        if (is_ambiguous) {
-            model->nodes[replica]->told_lag_at = 0;
-        } else if (replica != MODEL_NOBODY) {
+        if (replica != MODEL_NOBODY) {
+            model->nodes[replica]->is_listed_twice = false;
+            for (unsigned earlier = 0; earlier < known_count; earlier++)
+                model->nodes[replica]->is_listed_twice |= known[earlier] == replica;
             known[known_count++] = replica;
             int64_t lag = primary->figures.offset - offset;
             model->nodes[replica]->told_lag = strcmp(state, "online") != 0 ? -1 : lag > 0 ? lag : 0;

@@ -495,7 +495,7 @@ static void merge_health(struct model *model, int64_t now, int64_t wall, int64_t
 /* Bytes that a replica is behind its primary; -1: not known. */
 static int64_t merge_lag(const struct model *model, const struct model_node *replica, int64_t now)
 {
-    if (merge_is_told_lag(replica, now))
+    if (merge_is_told_lag(replica, now) && !(replica->is_listed_twice && replica->figures_at != 0))
         return replica->told_lag;
     int primary = model_find_id(model, &replica->primary);
     if (primary == MODEL_NOBODY || replica->figures_at == 0 || replica->figures.offset < 0 ||

@@ -357,6 +357,7 @@ struct model_node {
     int64_t lag_earlier;     /* the same some time ago; -1: not known */
     int64_t clock_ahead;     /* ms that its clock is ahead of ours; 0: not known */
     int64_t told_lag;        /* `lag` as its primary reports it; -1: waiting for a full sync */
+    bool is_listed_twice;    /* by its primary, so told_lag may be that of a sibling */
     int64_t told_lag_at;     /* client_now(); 0: its primary reports nothing */
     bool syncs;              /* a replica that is receiving or waiting for a full sync */
     /* For a replica that has begun a full sync and hasn't been connected since: its primary, and

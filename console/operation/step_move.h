@@ -147,8 +147,8 @@ struct move_replicas {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */
         bool asked, unreachable;
-        bool is_member; /* of the cluster; otherwise any server may have its address */
-    } nodes[PLAN_REPLICAS_MAX];
+    } nodes[2 *
+            PLAN_REPLICAS_MAX]; /* those in the target's INFO, then members at other addresses */
 };
 
 /* Whether source and target are still primaries, see step_move_roles.c. Times are client_now(). */

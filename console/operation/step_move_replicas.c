@@ -24,11 +24,9 @@
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 enum {
     AHEAD = 8,
-    WITNESSES_MAX = 2 * MODEL_REPLICAS_MAX + 1,
     LOOK_MS = 1, /* until the next query; doubles each time */
     LOOK_MAX_MS = 100,
     TELL_MS = 1000,  /* when the user is told of the wait */
@@ -103,7 +101,7 @@ static bool step_replicas_are_in_sync(const struct operation *operation)
 
 void step_move_replicas_free(struct move_replicas *replicas)
 {
-    for (size_t i = 0; i < PLAN_REPLICAS_MAX; i++)
+    for (size_t i = 0; i < sizeof replicas->nodes / sizeof *replicas->nodes; i++)
         client_node_free(replicas->nodes[i].connection);
     if (replicas->timer != NULL)
         event_free(replicas->timer);
@@ -205,38 +203,33 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
     struct move_replicas *replicas = &operation->move->replicas;
     struct bytes info, link, replid;
     bool has_info = answer->error == NULL && reply_text(answer->reply, &info);
-    bool is_target_stream = has_info && reply_field(info, "master_replid", &replid) &&
-                            bytes_is(replid, replicas->current_replid);
+    /* Behind NAT, the listed address may lead to another server. */
+    bool is_stranger = has_info && !(reply_field(info, "master_replid", &replid) &&
+                                       bytes_is(replid, replicas->current_replid) &&
+                                       reply_field(info, "master_link_status", &link));
     replica->asked = false;
     replica->unreachable = !answer->connected || answer->result == CLIENT_NO_LOGIN ||
                            answer->result == CLIENT_NO_TLS || answer->result == CLIENT_REJECTED ||
-                           reply_is_error(answer->reply) ||
-                           (has_info && !is_target_stream && !replica->is_member);
-    if (operation->report.outcome == OPERATION_RUNNING && replicas->offset >= 0 &&
-        is_target_stream && reply_field(info, "master_link_status", &link) &&
-        bytes_is(link, "up") &&
+                           reply_is_error(answer->reply) || is_stranger;
+    if (operation->report.outcome == OPERATION_RUNNING && replicas->offset >= 0 && has_info &&
+        !is_stranger && bytes_is(link, "up") &&
         reply_field_number(info, "slave_repl_offset", -1) >= replicas->offset)
         step_replicas_end_query(operation, true);
 }
 
-/* Returns whether the last attempt to ask the server at this address has failed. */
-static bool step_replicas_ask_one(
-    struct operation *operation, unsigned number, const struct address *address, bool is_member)
+static void step_replicas_ask_one(
+    struct operation *operation, unsigned number, const struct address *address)
 {
     struct move_replica *replica = &operation->move->replicas.nodes[number];
+    if (replica->asked)
+        return;
     if (replica->connection == NULL)
         replica->connection = client_node_new(operation->client, address);
-    bool is_same = address_equal(client_node_address(replica->connection), address);
-    if (replica->asked)
-        return is_same && replica->unreachable;
-    replica->unreachable &= is_same;
     client_node_set_address(replica->connection, address);
     replica->operation = operation;
     replica->asked = true;
-    replica->is_member = is_member;
     client_node_send_words(replica->connection, operation->options.request_ms,
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
-    return replica->unreachable;
 }
 
 /* A replica that has lost its connection can still be elected for a while. */
@@ -281,94 +274,72 @@ static struct listed_replica step_replicas_parse(struct bytes info, unsigned num
     return listed;
 }
 
-/* A server that may confirm the arrivals. */
-struct witness {
-    struct address address; /* at which it is asked; port 0: it isn't */
-    int64_t offset;         /* that the target lists for it; -1: none is known */
-    bool is_member, may_stand;
-};
-
-/* Whether it could be elected, now or once it responds. */
-static bool step_replicas_may_stand(const struct model *model, const struct model_node *member)
-{
-    return model_node_is_lost(member) ? !member->no_failover : takeover_will_stand(model, member);
-}
-
-/* The only entry with this address, or NULL. */
-static struct listed_replica *step_replicas_find_entry(
-    struct listed_replica *listed, const struct address *address)
-{
-    struct listed_replica *found = NULL;
-    unsigned count = 0;
-    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++)
-        if (listed[i].address.port != 0 && address_equal(&listed[i].address, address) &&
-            count++ == 0)
-            found = &listed[i];
-    return count == 1 ? found : NULL;
-}
-
-/* Behind NAT, the target lists a member under an address that leads elsewhere, so members are asked
- * at their cluster addresses. One that doesn't answer there may be any of the remaining entries, or
- * may have been dropped: only the lowest of their offsets holds for it. Returns the number of
- * witnesses. */
-static unsigned step_replicas_find_witnesses(
-    const struct operation *operation, struct bytes info, struct witness witnesses[WITNESSES_MAX])
+/* Whether it could be elected, now or once it responds. An unknown address may be that of a
+ * server outside the cluster; but behind NAT, it may also be that of a member which isn't known to
+ * be disconnected. */
+static bool step_replicas_may_stand(const struct operation *operation, const struct address *listed)
 {
     const struct model *model = operation->options.model;
     const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    struct listed_replica listed[MODEL_REPLICAS_MAX];
-    struct witness silent = { .offset = INT64_MAX };
-    unsigned count = 0;
-    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++)
-        listed[i] = step_replicas_parse(info, i);
-    for (size_t n = 0; n < model->node_count && count < MODEL_REPLICAS_MAX; n++) {
-        const struct model_node *node = model->nodes[n];
+    bool any = false;
+    for (size_t i = 0; i < model->node_count && listed->port != 0; i++) {
+        const struct model_node *node = model->nodes[i];
         if (!node->replica || !node_id_equal(&node->primary, target))
             continue;
-        struct listed_replica *entry = step_replicas_find_entry(listed, &node->address);
-        bool may_stand = step_replicas_may_stand(model, node);
-        if (entry != NULL || (finding_has_figures(node) && node->figures.link_up))
-            witnesses[count++] = (struct witness){ node->address,
-                entry != NULL ? entry->offset : -1, true, may_stand };
-        else if (!finding_has_figures(node) && node->contact != MODEL_PORT_CLOSED)
-            silent.may_stand |= may_stand;
-        if (entry != NULL)
-            entry->address.port = 0;
+        bool stands =
+            model_node_is_lost(node) ? !node->no_failover : takeover_will_stand(model, node);
+        if (address_equal(&node->address, listed))
+            return stands;
+        any |= stands && (node->contact != MODEL_PORT_CLOSED &&
+                             (!finding_has_figures(node) || node->figures.link_up));
     }
-    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++) {
-        if (listed[i].address.port == 0)
-            continue;
-        witnesses[count++] = (struct witness){ listed[i].address, listed[i].offset };
-        silent.offset = MIN(silent.offset, listed[i].offset);
-    }
-    if (silent.may_stand && silent.offset != INT64_MAX)
-        witnesses[count++] = silent;
-    return count;
+    return any;
 }
 
-/* Asks the target's replicas. Returns whether their answers have to be awaited. The listed offset
- * is used only if slotctl can't connect to the replica or is refused by it: a replica that hangs may
- * have all keys, but hears of no slots. */
+/* Asks connected members at their cluster addresses, if those aren't among the listed ones. */
+static void step_replicas_ask_unlisted(
+    struct operation *operation, const struct listed_replica *listed, bool must_stand)
+{
+    const struct model *model = operation->options.model;
+    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
+    unsigned asked = 0;
+    for (size_t n = 0; n < model->node_count && asked < PLAN_REPLICAS_MAX; n++) {
+        const struct model_node *node = model->nodes[n];
+        bool is_wanted = node->replica && node_id_equal(&node->primary, target) &&
+                         finding_has_figures(node) && node->figures.link_up &&
+                         (!must_stand || takeover_will_stand(model, node));
+        for (unsigned i = 0; is_wanted && i < PLAN_REPLICAS_MAX; i++)
+            is_wanted = !address_equal(&node->address, &listed[i].address);
+        if (is_wanted)
+            step_replicas_ask_one(operation, PLAN_REPLICAS_MAX + asked++, &node->address);
+    }
+}
+
+/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. The
+ * listed offset is used only if slotctl can't connect to the replica or is refused by it: a replica
+ * that hangs may have all keys, but hears of no slots. */
 static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
 {
     struct move_replicas *replicas = &operation->move->replicas;
-    struct witness witnesses[WITNESSES_MAX];
-    unsigned count = step_replicas_find_witnesses(operation, info, witnesses), asked = 0;
-    bool must_stand = step_replicas_may_be_elected(operation);
-    for (unsigned i = 0; i < count; i++)
-        must_stand |= witnesses[i].may_stand;
-    for (const struct witness *one = witnesses; one < witnesses + count; one++) {
-        if (must_stand && !one->may_stand)
-            continue;
-        bool is_unreachable =
-            one->address.port == 0 ||
-            (asked < PLAN_REPLICAS_MAX &&
-                step_replicas_ask_one(operation, asked++, &one->address, one->is_member));
-        if (is_unreachable && one->offset >= replicas->offset)
-            return false;
+    struct listed_replica listed[PLAN_REPLICAS_MAX];
+    bool must_stand = step_replicas_may_be_elected(operation), any = false;
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
+        listed[i] = step_replicas_parse(info, i);
+        must_stand |= step_replicas_may_stand(operation, &listed[i].address);
     }
-    replicas->are_absent = !must_stand && count == 0 && step_replicas_any_may_run(operation);
-    return must_stand || count > 0;
+    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
+        if (listed[i].address.port == 0 ||
+            (must_stand && !step_replicas_may_stand(operation, &listed[i].address)))
+            continue;
+        step_replicas_ask_one(operation, i, &listed[i].address);
+        if (replicas->nodes[i].unreachable && listed[i].offset >= replicas->offset)
+            return false;
+        any = true;
+    }
+    if (must_stand || any)
+        step_replicas_ask_unlisted(operation, listed, must_stand);
+    replicas->are_absent = !must_stand && !any && step_replicas_any_may_run(operation);
+    return must_stand || any;
 }
 
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */

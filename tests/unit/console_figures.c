@@ -142,10 +142,10 @@ Test(console_figures, lag_is_not_taken_from_the_entry_of_another_replica)
     model_build_info(model, OTHER, bytes_of(info), NOW);
     cr_expect_eq(replica->told_lag_at, 0);
     model_build_info(model, PRIMARY, bytes_of(info), NOW);
-    cr_expect_eq(replica->told_lag_at, NOW);
+    cr_expect(replica->told_lag_at == NOW && !replica->is_listed_twice);
     snprintf(info, sizeof info, "role:master\r\nslave0:%sslave1:%s", entry, entry);
     model_build_info(model, PRIMARY, bytes_of(info), NOW);
-    cr_expect_eq(replica->told_lag_at, 0);
+    cr_expect(replica->is_listed_twice);
 }
 
 Test(console_figures, info_that_is_cut_says_the_same)
