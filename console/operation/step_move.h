@@ -138,8 +138,9 @@ struct move_replicas {
     int64_t offset;               /* that a replica must have reached; -1: not known yet */
     int64_t since;                /* client_now() when the query began */
     int look_ms;                  /* until it is repeated */
-    /* In the target's last reply. */
-    char current_replid[NODE_ID_LEN + 1];
+
+    char current_replid[NODE_ID_LEN + 1]; /* in the target's last reply */
+
     bool are_absent;    /* a replica may be running, but the last query found none to wait for */
     bool told, gave_up; /* the user knows of the wait; it took too long */
     struct event *timer;
@@ -147,8 +148,7 @@ struct move_replicas {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */
         bool asked, unreachable;
-    } nodes[2 *
-            PLAN_REPLICAS_MAX]; /* those in the target's INFO, then members at other addresses */
+    } nodes[2 * PLAN_REPLICAS_MAX]; /* the listed ones, then members at other addresses */
 };
 
 /* Whether source and target are still primaries, see step_move_roles.c. Times are client_now(). */

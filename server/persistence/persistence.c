@@ -158,8 +158,8 @@ static bool persistence_has_served(void)
     return has_served;
 }
 
-/* Written by worker 0: the changes from before it served as a primary, and when that began (monotonic; 0: not
- * yet). */
+/* Written by worker 0: the changes from before it served as a primary, and when that began
+ * (monotonic; 0: not yet). */
 static _Atomic uint64_t early_changes;
 static _Atomic int64_t serving_since_ms;
 

@@ -126,8 +126,7 @@ enum loaded { LOADED_NOTHING, LOADED_RDB, LOADED_AOF, LOADED_ALL };
 /* What INFO of the primary says. */
 struct lost_data_answer {
     int64_t uptime; /* seconds */
-    int64_t
-        served; /* the same, but without the time for which an empty slotd waited for replicas */
+    int64_t served; /* the same, but for an empty slotd only its time as a serving primary */
     uint64_t keys;
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
