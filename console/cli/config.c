@@ -389,9 +389,9 @@ static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
     free(targets);
     if (code == CLI_DONE && !request->undo && !request->rewrite &&
         strcmp(request->directive, "appendonly") == 0)
-        cli_announce(cli,
-            "warning: without --rewrite, a restart can revert appendonly, and the node would "
-            "then load outdated files or none. slotctl check can detect that only on slotd");
+        cli_announce(cli, "warning: without --rewrite, appendonly may revert at the next restart, "
+                          "and the node would then start with outdated data or none at all. "
+                          "slotctl check can't detect this on Redis or Valkey");
     if (code == CLI_DONE && !cli->options.dry_run)
         cli_print(cli, "done%s\n",
             request->undo ? ""

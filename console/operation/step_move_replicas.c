@@ -204,15 +204,15 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
     struct bytes info, link, replid;
     bool has_info = answer->error == NULL && reply_text(answer->reply, &info);
     /* Behind NAT, the listed address may lead to another server. */
-    bool is_stranger = has_info && !(reply_field(info, "master_replid", &replid) &&
-                                       bytes_is(replid, replicas->current_replid) &&
-                                       reply_field(info, "master_link_status", &link));
+    bool is_other_server = has_info && !(reply_field(info, "master_replid", &replid) &&
+                                           bytes_is(replid, replicas->current_replid) &&
+                                           reply_field(info, "master_link_status", &link));
     replica->asked = false;
     replica->unreachable = !answer->connected || answer->result == CLIENT_NO_LOGIN ||
                            answer->result == CLIENT_NO_TLS || answer->result == CLIENT_REJECTED ||
-                           reply_is_error(answer->reply) || is_stranger;
+                           reply_is_error(answer->reply) || is_other_server;
     if (operation->report.outcome == OPERATION_RUNNING && replicas->offset >= 0 && has_info &&
-        !is_stranger && bytes_is(link, "up") &&
+        !is_other_server && bytes_is(link, "up") &&
         reply_field_number(info, "slave_repl_offset", -1) >= replicas->offset)
         step_replicas_end_query(operation, true);
 }

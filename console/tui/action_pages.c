@@ -112,7 +112,8 @@ static void action_stop(struct tui *tui, void *context, int value)
 static void action_update_cancel(const struct tui *tui, struct choice_dialog *dialog, void *context)
 {
     if (tasks_running(tui->tasks) == NULL)
-        choice_dialog_set_warning(dialog, "It has ended meanwhile, so there is nothing to cancel.");
+        choice_dialog_set_warning(
+            dialog, "The operation has ended, so there is nothing to cancel.");
 }
 
 void action_cancel(struct tui *tui)

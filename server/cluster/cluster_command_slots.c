@@ -95,14 +95,14 @@ static bool cluster_setslot_migrating(const struct setslot *set)
     struct cluster_node *node = cluster_find_setslot_node(set, "I don't know about node");
     if (node == NULL)
         return false;
-    /* The present target may have keys already. A second one would take the slot without them. */
+    /* The current target may have keys already. A second one would take the slot without them. */
     const struct cluster_node *target = cluster->slots.migrating_to[set->slot];
     if (target != NULL && target != node && node_is_primary(target) &&
         !node_has(target, NODE_FAIL | NODE_NO_ADDRESS) &&
         !node_id_equal(&target->shard_id, &node->shard_id))
         return error_set(set->error,
-            "ERR Hash slot %u is already migrating to %s. Finish that move first. If that node has "
-            "no keys in the slot, CLUSTER SETSLOT %u STABLE cancels the move",
+            "ERR Hash slot %u is already migrating to %s. Finish that migration first, or cancel "
+            "it with CLUSTER SETSLOT %u STABLE if that node has no keys in the slot",
             set->slot, target->id.text, set->slot);
     slot_set_remove(&node->taken, set->slot); /* its next claim is a new one */
     ownership_set_migrating(cluster, set->slot, node);

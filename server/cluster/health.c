@@ -127,8 +127,9 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
-/* Whether this primary still waits for the node to ask for a synchronization. A replica that uses
- * another address for that is not recognized, but its offset shows when it has nothing more. */
+/* Whether this primary still waits for the node to ask for a synchronization. A replica that
+ * replicates from another address is not recognized, so its offset decides. Offset 1 is what a
+ * replica announces after a synchronization at offset 0. */
 static bool health_is_within_wait(const struct cluster *cluster, const struct cluster_node *node)
 {
     if (cluster->now < cluster->health.start_delay_end + REPLICA_DELAY)

@@ -12,7 +12,7 @@ struct health {
     bool ok;
     bool starting;           /* has not been ok since the start */
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
-    int64_t empty_delay_end; /* one without keys may wait for its replicas until then */
+    int64_t empty_delay_end; /* an empty primary may wait for its replicas until then */
     int64_t sync_delay_end;  /* it sends no snapshots until then */
     bool delays_syncs;       /* as of the last check */
     bool had_replicas;       /* at the start, its shard had other nodes */

@@ -126,7 +126,7 @@ enum loaded { LOADED_NOTHING, LOADED_RDB, LOADED_AOF, LOADED_ALL };
 /* What INFO of the primary says. */
 struct lost_data_answer {
     int64_t uptime; /* seconds */
-    int64_t served; /* the same, but for an empty slotd only its time as a serving primary */
+    int64_t served; /* uptime; or serving_seconds, for a slotd that started empty */
     uint64_t keys;
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
@@ -450,7 +450,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
                               lost_data_is_clearly_less(answer.keys);
     answer.predates_election = lost_data_predates_election(info, question, &answer);
     answer.has_flushed_file = lost_data_has_flushed_file(info, question, &answer);
-    processes->hides_flush =
+    processes->has_missed_flush =
         answer.has_flushed_file && data_set_count_keys() > 0 &&
         lost_data_find_number(info, "\nsecond_repl_offset:") - 1 <= question->have->offset;
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
@@ -465,8 +465,9 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
         bool may_be_backup =
             (!processes->followed[0] || (answer.has_restarted && answer.loaded == LOADED_AOF)) &&
             lost_data_is_clearly_less(answer.keys);
-        return (has_keys || libraries_count() > 0) && (may_be_backup || processes->hides_flush ||
-                                                          !lost_data_is_contained(info, question))
+        return (has_keys || libraries_count() > 0) &&
+                       (may_be_backup || processes->has_missed_flush ||
+                           !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
                    : LOST_DATA_NONE;
     }
@@ -545,7 +546,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int64_t len;
     *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
-    processes->is_replica = processes->hides_flush = false;
+    processes->is_replica = processes->has_missed_flush = false;
     processes->asked[0] = '\0';
     bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok)

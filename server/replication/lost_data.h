@@ -43,7 +43,7 @@ struct lost_data_processes {
     /* That process has loaded the file of a FLUSHALL that this node has missed. Redis and Valkey
      * save it with the offset from before the flush, so a partial resynchronization would keep the
      * keys here. */
-    bool hides_flush;
+    bool has_missed_flush;
     bool is_slotd;           /* the process that was asked last */
     bool is_replica;         /* the process that was asked last has a primary of its own */
     int64_t offset;          /* its replication offset; valid if is_replica */

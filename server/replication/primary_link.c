@@ -184,9 +184,9 @@ static struct stream_position primary_link_trusted_position(
         memcpy(own.id, history.id, sizeof(own.id));
         return own;
     }
-    if (link->processes.hides_flush && !link->target.failover) {
-        log_write(LOG_NOTICE, "A full resynchronization is needed, because the primary has started "
-                              "from an RDB file without keys, as after FLUSHALL");
+    if (link->processes.has_missed_flush && !link->target.failover) {
+        log_write(LOG_NOTICE, "A full resynchronization is needed, because the primary has "
+                              "restarted from an empty RDB file, probably after FLUSHALL");
         return (struct stream_position){ "", 0 };
     }
     if (!data_set_is_foreign() || !(link->processes.may_have_json || link->processes.is_slotd) ||
