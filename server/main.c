@@ -3,6 +3,7 @@
 #include "server/acl/acl_users.h"
 #include "server/check.h"
 #include "server/cluster/bus_thread.h"
+#include "server/cluster/loading_notice.h"
 #include "server/cluster_hooks.h"
 #include "server/command/command_list.h"
 #include "server/command/info.h"
@@ -19,6 +20,7 @@
 #include "server/net/tls_reload.h"
 #include "server/net/tls_threads.h"
 #include "server/net/worker.h"
+#include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
 #include "server/process.h"
 #include "server/pubsub/notify.h"
@@ -142,6 +144,13 @@ static void *main_load(void *arg)
     return NULL;
 }
 
+static struct loading_progress main_get_progress(void)
+{
+    return (struct loading_progress){ .is_done = atomic_load(&loaded),
+        .bytes = data_set_loaded_bytes(),
+        .keys = data_set_count_keys() };
+}
+
 static struct store *store; /* all data of the process */
 
 static void main_end_pauses(struct executor *executor, unsigned worker, unsigned workers)
@@ -180,6 +189,7 @@ static bool main_start(struct error *error)
     expire_cycle_start();
     evict_start(journal);
     condition_set(CONDITION_LOADING, true);
+    loading_notice_start(workers_main_base(), main_get_progress);
     pthread_t loader;
     if (!workers_start(error))
         return false;
@@ -196,6 +206,7 @@ static bool main_close(void)
     slot_queue_wake_all(); /* the threads that are joined below may be waiting for a slot */
     slot_job_end_threads();
     tls_threads_stop();
+    loading_notice_stop();
     bus_thread_stop();
     replication_stop();
     workers_close();

@@ -42,9 +42,9 @@ static const struct finding *findings_slot_problem(const struct findings *findin
 /* The replica that keeps a restarted slotd primary from serving clients; or MODEL_NOBODY. */
 static int findings_find_awaited_replica(const struct model *model, int primary)
 {
-    int replica = recovery_waits_for_replica(model, primary)
-                      ? model_find_loading_replica(model, primary)
-                      : recovery_find_last_copy(model, primary);
+    if (recovery_waits_for_replica(model, primary))
+        return model_find_loading_replica(model, primary);
+    int replica = recovery_find_last_copy(model, primary);
     if (replica == MODEL_NOBODY)
         return MODEL_NOBODY;
     const struct model_node *own = model->nodes[primary], *its = model->nodes[replica];

@@ -62,7 +62,7 @@ struct bus {
     _Atomic uint64_t overflows; /* read by any thread */
 };
 
-static atomic_uint answered_links[2]; /* by `tls`; written by the bus thread */
+static atomic_uint answered_links[2]; /* by `tls` */
 
 static struct link *bus_find_link(struct bus *bus, uint64_t number)
 {

@@ -1,5 +1,5 @@
 /* The sockets of the cluster bus: listens, connects, receives whole messages and sends bytes.
- * cluster.h interprets the messages. Everything here is called in the bus thread. */
+ * cluster.h interprets the messages. A bus is used only by the thread of its event loop. */
 #ifndef SERVER_CLUSTER_BUS_H
 #define SERVER_CLUSTER_BUS_H
 

@@ -46,7 +46,7 @@ struct cluster_view {
     const uint64_t *page_changes; /* by slot / SLOT_PAGE: grows with each change in that page */
     struct slot_set leftovers;    /* see ownership.c; a replica has none */
     bool awaits_successor;        /* see node_role_awaits_successor() */
-    bool has_loading_sibling;     /* another replica will take over when it has loaded a snapshot */
+    bool has_loading_sibling;     /* another node may take over when it has loaded its data */
     bool delays_syncs;            /* this restarted primary sends no snapshots yet (health.c) */
     bool ok;
     bool starting; /* it has not been ok since the start of this process */

@@ -32,6 +32,7 @@
  *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
+ * It also waits for any node of the shard that is loading its files and already has more keys.
  *
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling of
@@ -345,7 +346,7 @@ static bool election_is_loading(const struct cluster *cluster, const struct clus
 static void election_note_loading_siblings(struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    bool found = false;
+    bool found = primary != NULL && health_is_fuller_node_loading(cluster);
     for (size_t i = 0; primary != NULL && i < cluster->nodes.count; i++)
         found |= cluster->nodes.items[i]->primary == primary &&
                  election_is_loading(cluster, cluster->nodes.items[i]);
@@ -353,14 +354,30 @@ static void election_note_loading_siblings(struct cluster *cluster)
     cluster->has_loading_sibling = found;
 }
 
+/* A Redis or Valkey primary that has lost its data would serve clients during any wait. */
+static bool election_is_urgent(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    return election_is_manual(cluster) ||
+           (replication->primary_lost_data &&
+               link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER);
+}
+
+/* A replica that has been connected since its start doesn't wait: a file with more keys is probably
+ * just older. */
+static bool election_awaits_loading_node(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    return replication->age < 0 && health_is_fuller_node_loading(cluster) &&
+           !election_is_urgent(cluster, replication);
+}
+
 /* When the best sibling stops asking, the others take their turns in order. */
 static bool election_yields(struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election_wait *wait = &cluster->election.wait;
     struct election_rivals rivals = election_find_rivals(cluster, replication);
-    if (election_is_manual(cluster) ||
-        (replication->primary_lost_data &&
-            link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER))
+    if (election_is_urgent(cluster, replication))
         return false;
     if (rivals.asking == NULL)
         return wait->until != 0 &&
@@ -548,7 +565,8 @@ void election_check(struct cluster *cluster)
         return;
     }
     bool yields = election_yields(cluster, &replication);
-    election->requested &= !yields; /* votes that are in flight don't count any more */
+    bool awaits_load = election_awaits_loading_node(cluster, &replication);
+    election->requested &= !yields && !awaits_load; /* votes in flight don't count any more */
     /* In a pause between two elections, a primary without its data would begin to serve clients,
      * and a sibling with less data would ask for votes. */
     if (cluster->now - election->start_time >
@@ -570,6 +588,9 @@ void election_check(struct cluster *cluster)
     election_update_rank(cluster, replication.offset);
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
+    else if (awaits_load)
+        election_log_reason(
+            cluster, "Waiting for a node that is loading more keys than this one has.");
     else if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&

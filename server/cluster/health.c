@@ -14,7 +14,8 @@
  * waits for as long as such a replica asks for votes, which may be long: other primaries may still
  * be down, and Redis refuses for two node timeouts after an earlier failover. If it has started
  * without its data, it waits a whole node timeout for a replica whose process may be running: that
- * replica may only be stalled or cut off.
+ * replica may only be stalled or cut off. And it waits for a node of its shard that is still
+ * loading its files, if that node already has more keys (loading_notice.c).
  *
  * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
  * offset would not show that it has less. With several replicas, snapshots are also refused just
@@ -28,6 +29,8 @@
 #include "server/cluster/cluster_state.h"
 
 enum { DELAY = 500, REPLICA_DELAY = 2000 /* in addition */ }; /* ms */
+/* The longest time between two messages of a candidate or a loading node. */
+enum { NEXT_REQUEST = 1500 }; /* ms */
 /* It takes two node timeouts to replace a link that is stuck, or to give up on a failed source. */
 enum { SUCCESSOR_TIMEOUTS = 3 };
 
@@ -107,7 +110,6 @@ static unsigned health_count_primaries(struct cluster *cluster)
 
 void health_note_candidate(struct cluster *cluster, bool is_loading)
 {
-    enum { NEXT_REQUEST = 1500 }; /* ms, at most */
     if (!cluster->health.starting)
         return;
     cluster->health.start_delay_end = cluster->now + NEXT_REQUEST;
@@ -125,6 +127,35 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
     return node != myself &&
            (primary == myself || primary->primary == myself ||
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
+}
+
+static bool health_is_primary_or_sibling(
+    const struct cluster *cluster, const struct cluster_node *node)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    return primary != NULL && node != cluster->myself &&
+           (node == primary || node->primary == primary);
+}
+
+void health_note_loading(struct cluster *cluster, const struct cluster_node *node, uint64_t keys)
+{
+    if (node == NULL ||
+        !(health_is_in_shard(cluster, node) || health_is_primary_or_sibling(cluster, node)) ||
+        keys <= cluster->host.count_all_keys(cluster->host.context))
+        return;
+    if (node_is_primary(cluster->myself) && cluster->health.starting) {
+        if (!health_is_fuller_node_loading(cluster))
+            cluster_log(cluster, LOG_NOTICE,
+                "Waiting for node %s, which is loading its data and has more keys than this node",
+                node_label(node).text);
+        health_note_candidate(cluster, true);
+    }
+    cluster->health.loading_end = cluster->now + NEXT_REQUEST;
+}
+
+bool health_is_fuller_node_loading(const struct cluster *cluster)
+{
+    return cluster->now < cluster->health.loading_end;
 }
 
 /* Whether this primary still waits for the node to ask for a synchronization. A replica that

@@ -65,6 +65,7 @@ enum {
     EXTENSION_HEADER = 8,
     PUBLISH_HEADER = 8,
     BRIEFS_HEADER = 10,
+    LOADING_SIZE = NODE_ID_LEN + 8, /* the node, and its number of keys */
 };
 
 static const char message_signature[4] = { 'R', 'C', 'm', 'b' };
@@ -549,6 +550,29 @@ void message_encode(const struct message *message, struct buffer *out)
     message_bodies[message->type].write(message, out);
     uint32_t len = htonl((uint32_t)(out->len - start));
     memcpy(out->data + start + AT_LENGTH, &len, sizeof(len));
+}
+
+void message_encode_loading(const struct message_loading *loading, struct buffer *out)
+{
+    static const struct slot_set no_slots;
+    char payload[LOADING_SIZE];
+    memcpy(payload, loading->id.text, NODE_ID_LEN);
+    message_put64(payload + NODE_ID_LEN, loading->keys);
+    struct message message = { .type = MESSAGE_MODULE,
+        .message_flags = MESSAGE_LOADING,
+        .slots = &no_slots,
+        .module_payload = { payload, sizeof(payload) } };
+    memset(message.sender.text, '0', NODE_ID_LEN);
+    message_encode(&message, out);
+}
+
+bool message_decode_loading(const struct message *message, struct message_loading *loading)
+{
+    struct bytes payload = message->module_payload;
+    if ((message->message_flags & MESSAGE_LOADING) == 0 || payload.len != LOADING_SIZE)
+        return false;
+    loading->keys = message_get64(payload.data + NODE_ID_LEN);
+    return message_get_id(payload.data, &loading->id);
 }
 
 static void message_swap16(char *a, char *b)

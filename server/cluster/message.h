@@ -36,7 +36,8 @@ enum message_flag { /* the message flags of the header */
     /* Only slotd knows the following ones. MFSTART of a primary: its disk has failed
      * (withdrawal.c). */
     MESSAGE_DISK_FAILED = 32,
-    /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). */
+    /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). MODULE:
+     * the payload is a struct message_loading. */
     MESSAGE_LOADING = 32,
     /* PING, PONG, MEET: the sender understands envelopes and brief gossip (links.c). */
     MESSAGE_COMPACT = 64,
@@ -76,6 +77,12 @@ struct message_forgotten {
     uint64_t seconds;
 };
 
+/* A node is loading its files (loading_notice.c). */
+struct message_loading {
+    struct node_id id;
+    uint64_t keys; /* so far */
+};
+
 /* A message, decoded or to be encoded. Pointers and views belong to someone else: after decoding,
  * to the bytes that were given. */
 struct message {
@@ -110,7 +117,7 @@ struct message {
     uint64_t node_epoch;
     const struct slot_set *node_slots;
 
-    /* MODULE: what slot_moves.c sends. Decoded: empty for all other modules. */
+    /* MODULE: what slot_moves.c or loading_notice.c sends. Decoded: empty for all other modules. */
     struct bytes module_payload;
 
     /* PUBLISH, PUBLISHSHARD */
@@ -144,6 +151,11 @@ bool message_next_forgotten(
 
 /* Appends the message's bytes. */
 void message_encode(const struct message *message, struct buffer *out);
+
+/* Appends a MODULE message with this notice. The sender in its header consists of zeros. */
+void message_encode_loading(const struct message_loading *loading, struct buffer *out);
+/* Reads the notice from a decoded MODULE message; false if the message is not a notice. */
+bool message_decode_loading(const struct message *message, struct message_loading *loading);
 
 /* Swaps the client port and the other port in the header and the gossip of an encoded message,
  * which may be invalid. Which of them is the TLS port depends on whether the link uses TLS. */

@@ -1,6 +1,7 @@
-/* A message counts only if its sender is a known member of the cluster. There are two exceptions.
+/* A message counts only if its sender is a known member of the cluster. There are three exceptions.
  * Every PING is answered with a PONG, because that is how a handshake learns the ID of this node.
- * And a MEET from an unknown node starts a handshake with it. */
+ * A MEET from an unknown node starts a handshake with it. And the notice of a loading node names
+ * the member in its payload (loading_notice.c). */
 #include "server/cluster/receive.h"
 
 #include "server/cluster/cluster_state.h"
@@ -323,7 +324,11 @@ static void receive_update(struct cluster *cluster, struct incoming *in)
 
 static void receive_module(struct cluster *cluster, struct incoming *in)
 {
-    slot_moves_received(cluster, in->sender, in->message);
+    struct message_loading loading;
+    if (message_decode_loading(in->message, &loading))
+        health_note_loading(cluster, nodes_find(&cluster->nodes, &loading.id), loading.keys);
+    else if (in->sender != NULL && in->sender != cluster->myself)
+        slot_moves_received(cluster, in->sender, in->message);
 }
 
 static const struct handler {
@@ -339,7 +344,7 @@ static const struct handler {
     [MESSAGE_AUTH_ACK] = { receive_auth_ack, false },
     [MESSAGE_UPDATE] = { receive_update, false },
     [MESSAGE_MFSTART] = { receive_mfstart, false },
-    [MESSAGE_MODULE] = { receive_module, false },
+    [MESSAGE_MODULE] = { receive_module, true },
     [MESSAGE_PUBLISHSHARD] = { receive_publish, false },
 };
 

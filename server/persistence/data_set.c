@@ -378,6 +378,11 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
     }
 }
 
+int64_t data_set_loaded_bytes(void)
+{
+    return atomic_load(&loading_done);
+}
+
 void data_set_append_progress(struct buffer *out)
 {
     int64_t since = atomic_load(&loading_since), done = atomic_load(&loading_done);

@@ -120,6 +120,8 @@ unsigned data_set_count_databases(void); /* including empty ones; any thread */
 /* Deletes all keys and functions without writing to the journal. Large values are freed in the
  * background. */
 void data_set_empty(void);
+/* The bytes that the current or last load has read. Any thread. */
+int64_t data_set_loaded_bytes(void);
 /* Appends the fields of INFO that report the progress of loading. Any thread. */
 void data_set_append_progress(struct buffer *out);
 

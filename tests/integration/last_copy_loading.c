@@ -1,0 +1,125 @@
+/* When a shard restarts, the node with the least data is ready first. It must wait for one that is
+ * still loading its files. */
+#include "tests/integration/last_copy.h"
+
+#include "tests/support/choice.h"
+
+TestSuite(last_copy_loading, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
+
+enum {
+    MANY_KEYS = 5000, /* enough that a slow load outlasts the test */
+    USUAL_WAIT_S = 5, /* longer than a node waits for one that is down */
+};
+
+static void fill_and_save(struct cluster *cluster, struct node *node, int keys)
+{
+    struct node *primary = cluster->nodes[0];
+    cluster_fill(cluster, "{06S}", keys);
+    wait_until(20000, node == primary || node_in_sync(node, primary));
+    node_expect(node, "OK", "SAVE");
+}
+
+/* Returns when the node has loaded a few keys. */
+static void load_slowly(struct node *node)
+{
+    node_spawn(node, "--key-load-delay 20000");
+    wait_until(20000, node_info(node, "db0") && atoi(node_info(node, "db0") + strlen("keys=")) > 5);
+}
+
+static void outlast_usual_wait(struct node *node)
+{
+    wait_until(20000, node_info_number(node, "uptime_in_seconds") >= USUAL_WAIT_S);
+}
+
+static void finish_load_and_lead(struct node *node, struct node *follower)
+{
+    node_expect(node, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(30000, node_has_role(node, "master") && node_in_sync(follower, node));
+    cr_expect_eq(node_integer(follower, "DBSIZE"), MANY_KEYS);
+}
+
+/* The primary has loaded `old_keys`, and its replica is loading more. */
+static struct cluster *restart_shard(int old_keys)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    if (old_keys > 0)
+        fill_and_save(cluster, primary, old_keys);
+    fill_and_save(cluster, replica, MANY_KEYS);
+    node_kill(replica);
+    node_kill(primary);
+    load_slowly(replica);
+    node_restart(primary);
+    outlast_usual_wait(primary);
+    node_expect(primary, "-CLUSTERDOWN*", "SET key value");
+    node_expect(primary, "-CLUSTERDOWN*", "FLUSHALL");
+    return cluster;
+}
+
+Test(last_copy_loading, empty_primary_waits_for_a_loading_replica)
+{
+    struct cluster *cluster = restart_shard(0);
+    finish_load_and_lead(cluster->nodes[1], cluster->nodes[0]);
+}
+
+Test(last_copy_loading, primary_with_an_old_file_waits_for_a_loading_replica, LONG_TEST)
+{
+    struct cluster *cluster = restart_shard(3);
+    finish_load_and_lead(cluster->nodes[1], cluster->nodes[0]);
+}
+
+Test(last_copy_loading, primary_stops_waiting_if_the_loading_replica_dies, LONG_TEST)
+{
+    struct cluster *cluster = restart_shard(0);
+    node_kill(cluster->nodes[1]);
+    wait_until(20000, strcmp(node_text(cluster->nodes[0], "SET key value"), "OK") == 0);
+}
+
+Test(last_copy_loading, complete_primary_does_not_wait_for_a_loading_replica, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    fill_and_save(cluster, replica, MANY_KEYS);
+    node_expect(primary, "OK", "SAVE");
+    node_kill(replica);
+    node_kill(primary);
+    load_slowly(replica);
+    node_restart(primary);
+    wait_until(20000, strcmp(node_text(primary, "SET key value"), "OK") == 0);
+    cr_expect_eq(node_info_number(replica, "loading"), 1);
+    node_kill(replica);
+}
+
+Test(last_copy_loading, outdated_replica_waits_for_a_loading_sibling, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[1],
+                *sibling = cluster->nodes[2];
+    fill_and_save(cluster, outdated, 3);
+    fill_and_save(cluster, sibling, MANY_KEYS);
+    for (int i = 2; i >= 0; i--)
+        node_kill(cluster->nodes[i]);
+    load_slowly(sibling);
+    node_restart(primary);
+    node_restart(outdated);
+    outlast_usual_wait(outdated);
+    cr_assert(node_has_role(outdated, "slave"));
+    finish_load_and_lead(sibling, outdated);
+}
+
+/* Its file has keys that were deleted later. */
+Test(last_copy_loading, current_replica_replaces_a_loading_primary, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    fill_and_save(cluster, primary, MANY_KEYS);
+    node_expect(primary, "OK", "FLUSHDB");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    load_slowly(primary);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(30000, node_has_role(replica, "master"));
+    cr_expect_eq(node_info_number(primary, "loading"), 1);
+    node_kill(primary);
+}
