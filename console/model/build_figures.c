@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/build.h"
+#include "console/model/listed_replicas.h"
 #include <ctype.h>
 #include <math.h>
 #include <stddef.h>
@@ -466,24 +467,12 @@ static void build_mark_listed_elsewhere(struct model *model, const struct model_
 static void build_read_replicas(
     struct model *model, const struct model_node *primary, struct bytes info, int64_t now)
 {
-    struct bytes value;
-    char field[16], text[200];
+    struct listed_replica entry;
     uint16_t unknown[MODEL_REPLICAS_MAX];
     int known[MODEL_REPLICAS_MAX];
     unsigned known_count = 0, unknown_count = 0, alive = 0;
-    for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++) {
-        struct address address = { 0 };
-        char state[16];
-        long long port, offset, idle = -1;
-        snprintf(field, sizeof field, "slave%u", i);
-        if (!reply_field(info, field, &value))
-            break;
-        snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
-        if (sscanf(text, "ip=%45[^,],port=%lld,state=%15[^,],offset=%lld,lag=%lld", address.ip,
-                &port, state, &offset, &idle) < 4)
-            continue;
-        address.port = (uint16_t)port;
-        int replica = model_find_address(model, &address);
+    for (unsigned i = 0; i < MODEL_REPLICAS_MAX && listed_replicas_parse(info, i, &entry); i++) {
+        int replica = model_find_address(model, &entry.address);
         if (replica != MODEL_NOBODY && node_id_is_set(&model->nodes[replica]->id) &&
             !node_id_equal(&model->nodes[replica]->primary, &primary->id))
             replica = MODEL_NOBODY; /* behind NAT, the address may be that of another member */
@@ -492,14 +481,14 @@ static void build_read_replicas(
             for (unsigned earlier = 0; earlier < known_count; earlier++)
                 model->nodes[replica]->is_listed_twice |= known[earlier] == replica;
             known[known_count++] = replica;
-            int64_t lag = primary->figures.offset - offset;
-            model->nodes[replica]->told_lag = strcmp(state, "online") != 0 ? -1 : lag > 0 ? lag : 0;
+            int64_t lag = primary->figures.offset - entry.offset;
+            model->nodes[replica]->told_lag = entry.offset < 0 ? -1 : lag > 0 ? lag : 0;
             model->nodes[replica]->told_lag_at = now;
         }
-        if (strcmp(state, "online") == 0 && (idle == 0 || idle == 1)) {
+        if (entry.is_alive) {
             alive++;
             if (replica == MODEL_NOBODY)
-                unknown[unknown_count++] = address.port;
+                unknown[unknown_count++] = entry.address.port;
         }
     }
     build_mark_listed_elsewhere(model, primary, unknown, unknown_count, alive);

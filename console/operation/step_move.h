@@ -3,6 +3,7 @@
 #ifndef CONSOLE_OPERATION_STEP_MOVE_H
 #define CONSOLE_OPERATION_STEP_MOVE_H
 
+#include "console/model/model.h"
 #include "console/operation/move_record.h"
 #include "console/operation/plan_method.h"
 #include "console/operation/step.h"
@@ -148,7 +149,7 @@ struct move_replicas {
         struct operation *operation;
         struct client_node *connection; /* owned; NULL: not needed yet */
         bool asked, unreachable;
-    } nodes[2 * PLAN_REPLICAS_MAX]; /* the listed ones, then members at other addresses */
+    } nodes[MODEL_REPLICAS_MAX]; /* in the order of the model */
 };
 
 /* Whether source and target are still primaries, see step_move_roles.c. Times are client_now(). */

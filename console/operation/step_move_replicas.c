@@ -16,6 +16,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/listed_replicas.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/takeover.h"
@@ -23,7 +24,6 @@
 #include "console/operation/plan_risks.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
-#include <stdio.h>
 
 enum {
     AHEAD = 8,
@@ -203,7 +203,7 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
     struct move_replicas *replicas = &operation->move->replicas;
     struct bytes info, link, replid;
     bool has_info = answer->error == NULL && reply_text(answer->reply, &info);
-    /* Behind NAT, the listed address may lead to another server. */
+    /* Behind NAT, its address may lead to another server. */
     bool is_other_server = has_info && !(reply_field(info, "master_replid", &replid) &&
                                            bytes_is(replid, replicas->current_replid) &&
                                            reply_field(info, "master_link_status", &link));
@@ -240,106 +240,52 @@ static bool step_replicas_may_be_elected(const struct operation *operation)
            takeover_find_candidate(operation->options.model, target) != MODEL_NOBODY;
 }
 
-static bool step_replicas_any_may_run(const struct operation *operation)
+static bool step_replicas_may_stand(const struct model *model, const struct model_node *node)
 {
-    const struct model *model = operation->options.model;
-    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, target) &&
-            model->nodes[i]->contact != MODEL_PORT_CLOSED)
-            return true;
-    return false;
+    return model_node_is_lost(node) ? !node->no_failover : takeover_will_stand(model, node);
 }
 
-/* A replica in the target's INFO. */
-struct listed_replica {
-    struct address address; /* port 0: it is a tool, or there is none */
-    int64_t offset;         /* that it has acknowledged; -1: it isn't online */
-};
-
-/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0" */
-static struct listed_replica step_replicas_parse(struct bytes info, unsigned number)
+/* Servers outside the cluster aren't asked (listed_replicas.h), and acknowledge only once per
+ * second. That is too slow for MIGRATE, which therefore waits only if they have all stalled. */
+static bool step_replicas_awaits_outsider(
+    const struct step_move *move, const struct listed_replicas *listed)
 {
-    struct listed_replica listed = { 0 };
-    struct bytes value = { "", 0 };
-    unsigned port = 0;
-    long long offset = -1;
-    char text[200];
-    snprintf(text, sizeof text, "slave%u", number);
-    reply_field(info, text, &value);
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
-    sscanf(text, "ip=%45[^,],port=%u,state=online,offset=%lld", listed.address.ip, &port, &offset);
-    listed.address.port = (uint16_t)port;
-    listed.offset = offset;
-    return listed;
-}
-
-/* Whether it could be elected, now or once it responds. An unknown address may be that of a
- * server outside the cluster; but behind NAT, it may also be that of a member which isn't known to
- * be disconnected. */
-static bool step_replicas_may_stand(const struct operation *operation, const struct address *listed)
-{
-    const struct model *model = operation->options.model;
-    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    bool any = false;
-    for (size_t i = 0; i < model->node_count && listed->port != 0; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (!node->replica || !node_id_equal(&node->primary, target))
-            continue;
-        bool stands =
-            model_node_is_lost(node) ? !node->no_failover : takeover_will_stand(model, node);
-        if (address_equal(&node->address, listed))
-            return stands;
-        any |= stands && (node->contact != MODEL_PORT_CLOSED &&
-                             (!finding_has_figures(node) || node->figures.link_up));
-    }
-    return any;
-}
-
-/* Asks connected members at their cluster addresses, if those aren't among the listed ones. */
-static void step_replicas_ask_unlisted(
-    struct operation *operation, const struct listed_replica *listed, bool must_stand)
-{
-    const struct model *model = operation->options.model;
-    const struct node_id *target = &operation->plan.nodes[operation->move->target].id;
-    unsigned asked = 0;
-    for (size_t n = 0; n < model->node_count && asked < PLAN_REPLICAS_MAX; n++) {
-        const struct model_node *node = model->nodes[n];
-        bool is_wanted = node->replica && node_id_equal(&node->primary, target) &&
-                         finding_has_figures(node) && node->figures.link_up &&
-                         (!must_stand || takeover_will_stand(model, node));
-        for (unsigned i = 0; is_wanted && i < PLAN_REPLICAS_MAX; i++)
-            is_wanted = !address_equal(&node->address, &listed[i].address);
-        if (is_wanted)
-            step_replicas_ask_one(operation, PLAN_REPLICAS_MAX + asked++, &node->address);
-    }
-}
-
-/* Asks the replicas in the target's INFO. Returns whether their answers have to be awaited. The
- * listed offset is used only if slotctl can't connect to the replica or is refused by it: a replica
- * that hangs may have all keys, but hears of no slots. */
-static bool step_replicas_ask_listed(struct operation *operation, struct bytes info)
-{
-    struct move_replicas *replicas = &operation->move->replicas;
-    struct listed_replica listed[PLAN_REPLICAS_MAX];
-    bool must_stand = step_replicas_may_be_elected(operation), any = false;
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
-        listed[i] = step_replicas_parse(info, i);
-        must_stand |= step_replicas_may_stand(operation, &listed[i].address);
-    }
-    for (unsigned i = 0; i < PLAN_REPLICAS_MAX; i++) {
-        if (listed[i].address.port == 0 ||
-            (must_stand && !step_replicas_may_stand(operation, &listed[i].address)))
-            continue;
-        step_replicas_ask_one(operation, i, &listed[i].address);
-        if (replicas->nodes[i].unreachable && listed[i].offset >= replicas->offset)
+    for (unsigned i = 0; i < listed->unmatched_count; i++)
+        if (listed->unmatched[i].offset >= move->replicas.offset ||
+            (listed->unmatched[i].is_alive && move->method.commands == MIGRATION_NONE))
             return false;
+    return listed->unmatched_count > 0;
+}
+
+/* Asks the replicas that may be connected. Returns whether their answers have to be awaited. The
+ * offsets in the target's INFO are used only if slotctl can't connect to a replica or is refused by
+ * it: a replica that hangs may have all keys, but hears of no slots. */
+static bool step_replicas_ask_connected(struct operation *operation, struct bytes info)
+{
+    const struct model *model = operation->options.model;
+    struct move_replicas *replicas = &operation->move->replicas;
+    struct listed_replicas listed;
+    listed_replicas_match(model, &operation->plan.nodes[operation->move->target].id, info, &listed);
+    bool must_stand = step_replicas_may_be_elected(operation), any = false, may_run = false;
+    for (unsigned i = 0; i < listed.count; i++)
+        must_stand |= listed.members[i].may_be_connected &&
+                      step_replicas_may_stand(model, listed.members[i].node);
+    uint64_t unreachable = 0;
+    for (unsigned i = 0; i < listed.count; i++) {
+        const struct model_node *node = listed.members[i].node;
+        may_run |= node->contact != MODEL_PORT_CLOSED;
+        if (!listed.members[i].may_be_connected ||
+            (must_stand && !step_replicas_may_stand(model, node)))
+            continue;
+        step_replicas_ask_one(operation, i, &node->address);
+        if (replicas->nodes[i].unreachable)
+            unreachable |= UINT64_C(1) << i;
         any = true;
     }
-    if (must_stand || any)
-        step_replicas_ask_unlisted(operation, listed, must_stand);
-    replicas->are_absent = !must_stand && !any && step_replicas_any_may_run(operation);
-    return must_stand || any;
+    replicas->are_absent = !must_stand && !any && may_run;
+    if (!must_stand && !any)
+        return step_replicas_awaits_outsider(operation->move, &listed);
+    return !listed_replicas_confirm(&listed, unreachable, replicas->offset);
 }
 
 /* The operation's file gets the first offset that includes all arrivals, for `slotctl resume`. */
@@ -378,7 +324,7 @@ static void step_replicas_on_target(
     if (replicas->asked == 0) { /* a replica was faster */
         step_replicas_ask_if_needed(operation);
         step_replicas_go_on(operation);
-    } else if (is_primary ? step_replicas_ask_listed(operation, info)
+    } else if (is_primary ? step_replicas_ask_connected(operation, info)
                           : step_request_is_busy(error)) {
         step_replicas_look_again(operation);
     } else {

@@ -829,3 +829,32 @@ Test(console_takeover, a_dropped_replica_is_not_taken_for_its_sibling_behind_nat
         node_resume(cluster->nodes[hung]);
     }
 }
+
+/* The target lists its replica under an unknown address, as behind NAT, and slotctl may not ask that
+ * replica. Another server follows the target, too. */
+Test(console_takeover, a_server_outside_the_cluster_confirms_no_move, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 1, "cluster-node-timeout 60000\nreplica-announce-ip 127.0.0.9\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, target),
+                *outsider = node_start_replica(target, "");
+    const char *output = scratch_path("reshard");
+    int status = 0;
+    wait_until(20000, node_in_sync(outsider, target));
+    int64_t connections = node_info_number(outsider, "total_connections_received");
+    node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(replica, "OK", "CONFIG SET maxclients 1");
+    node_expect(target, "OK", "SET {a}behind 1");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range 10 --move-method keys",
+                    node_port(source), node_port(target)));
+    wait_until(30000, has_text(output, "waiting until a replica") || slotctl_has_ended(pid));
+    cr_assert(has_text(output, "waiting until a replica"), "%s", file_read(output, NULL));
+    assert_for(2000, cluster_owner_of_slot(cluster, 10) == source);
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+    wait_until(60000, waitpid(pid, &status, WNOHANG) == pid);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+    cr_expect_eq(node_info_number(outsider, "total_connections_received"), connections,
+        "slotctl would have sent its password");
+}
