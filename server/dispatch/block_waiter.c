@@ -305,8 +305,10 @@ bool block_waiter_is_served(const struct block_waiter *waiter)
     unsigned serving = waiter->slots[0]->serving;
     if (!dispatch_is_cluster() || store_slot_is_mine(serving))
         return true;
+    bool asks = waiter->stand_in.flags & SESSION_ASKING;
     if (serving == SLOT_IMPORTING) /* also the state of a lost slot whose keys were kept */
-        return waiter->stand_in.flags & SESSION_ASKING;
-    return serving != SLOT_FOREIGN && waiter->stand_in.flags & SESSION_READONLY &&
+        return asks;
+    return (store_slot_is_replicated(serving) || (serving == SLOT_REPLICA_IMPORTING && asks)) &&
+           waiter->stand_in.flags & SESSION_READONLY &&
            !(waiter->entry->command->flags & CMD_WRITE);
 }

@@ -525,6 +525,26 @@ Test(blocking, a_readonly_client_keeps_waiting_on_the_new_replica)
     client_close(reader);
 }
 
+/* The shard keeps the key, so the slot is marked as importing. */
+Test(blocking, a_reader_on_a_replica_is_redirected_if_its_slot_is_taken, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "");
+    struct node *primary = cluster->nodes[0], *taker = cluster->nodes[1],
+                *replica = cluster->nodes[2];
+    node_expect(primary, "1-1", "XADD {06S}s 1-1 field value");
+    wait_until(10000, node_in_sync(replica, primary));
+    struct client *reader = client_open(node_port(replica));
+    client_expect(reader, "OK", "READONLY");
+    client_queue(reader, "XREAD BLOCK 0 STREAMS {06S}s $");
+    client_flush(reader);
+    node_wait_blocked(replica, 1);
+    node_expect(taker, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(primary));
+    node_expect(taker, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(taker));
+    node_wait_blocked(replica, 0);
+    client_expect_next(reader, scratch_printf("-MOVED 0 %s", node_address(taker)));
+    client_close(reader);
+}
+
 /* Elements that blocked clients take or move on the primary are taken and moved on the replica,
  * too. */
 Test(blocking, replica_has_the_results_of_blocking_commands)
