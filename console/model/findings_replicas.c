@@ -145,7 +145,7 @@ static const struct {
     { "unreachable", ", which it can't reach", "check the network between them" },
     { "which slotd does not support", "",
         "it can't catch up, and a failover would lose all later writes: use slotctl replace with "
-        "an empty node that runs the same server as its primary" },
+        "an empty node that runs the same server as its primary, with the same renamed commands" },
     { "their versions differ", ", whose data format it may not support", findings_format_advice },
 };
 

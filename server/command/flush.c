@@ -91,11 +91,10 @@ static void flush_take_tables(struct call *call, struct flush *flush)
 static void flush_empty_databases(struct call *call, bool all, struct flush *flush)
 {
     struct journal *journal = call->executor->journal;
-    struct bytes name = all ? BYTES("FLUSHALL") : BYTES("FLUSHDB");
     flush_take_tables(call, flush);
     if (call_from_client(call) && !(condition_all() & CONDITION_REPLICA) &&
         journal_is_active(journal))
-        call->session->write_offset = journal_append(journal, (int)call->database, &name, 1);
+        call->session->write_offset = journal_append(journal, (int)call->database, call->argv, 1);
     if (all)
         store_unlock_unused(call->store);
     for (size_t i = 0; i < flush->slot_count; i += SLOT_COUNT)

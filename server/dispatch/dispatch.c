@@ -52,8 +52,8 @@ bool dispatch_refuses_databases(const struct call *call)
 
 /* ---- Preparing ---- */
 
-/* Journals and files use the commands' original names; clients use those that rename-command gave
- * them. */
+/* Clients use the names that rename-command has given. The journal also has original names: those
+ * of effects, such as the DEL of an expired key. */
 static const struct command_entry *dispatch_find_command(
     struct request *request, const struct request *before)
 {

@@ -94,8 +94,10 @@ static enum applier_result applier_run_command(
     if (!request.entry ||
         !(request.entry->command->flags & (CMD_WRITE | CMD_MAY_REPLICATE | CMD_REPLICATED))) {
         error_set(error,
-            "the primary sent the command '%.*s', which slotd does not support. Replication "
-            "stops before this command, because the data would differ from that of the primary",
+            "the primary sent the command '%.*s', which slotd does not support, or which is "
+            "renamed "
+            "only on the primary. Replication stops before this command, because the data would "
+            "differ from that of the primary",
             shown, argv[0].data);
         return APPLY_UNKNOWN;
     }

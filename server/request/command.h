@@ -242,7 +242,7 @@ const struct command_entry *command_by_id(unsigned id);
  * NULL: unknown; *container is set if only the subcommand is. */
 const struct command_entry *command_lookup(
     const struct bytes *argv, int argc, const struct command_entry **container);
-/* The same for requests from the journal or a file, which use the original command names: falls
+/* The same for requests from the journal or a file, which may use original command names: falls
  * back to those if no client could use the name. */
 const struct command_entry *command_lookup_original(
     const struct bytes *argv, int argc, const struct command_entry **container);

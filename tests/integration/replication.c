@@ -662,6 +662,21 @@ Test(replication, replica_repeats_no_password_that_its_primary_quotes)
     cr_expect_not(node_log_has(replica, "s3cr3t"));
 }
 
+Test(replication, renamed_flush_reaches_a_redis_replica, LONG_TEST)
+{
+    const char *config = "rename-command FLUSHALL flush0\nrename-command FLUSHDB flush1\n";
+    struct node *primary = node_start("%s", config);
+    struct node *replica = node_start_program(
+        "redis-server", "%sreplicaof 127.0.0.1 %d\n", config, node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    for (int i = 0; i < 2; i++) {
+        node_expect(primary, "OK", "SET key value");
+        node_expect(primary, "OK", "flush%d", i);
+        wait_until(20000, node_in_sync(replica, primary));
+        cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
+    }
+}
+
 Test(replication, failover_command_swaps_the_roles)
 {
     struct node *primary = node_start("");
