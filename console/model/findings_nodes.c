@@ -98,27 +98,22 @@ static void findings_advise_saving_first(
         save.text, findings_restore_advice, then);
 }
 
-/* A Valkey node that was receiving slots when it failed can claim them with a new epoch when it
- * returns, and with them all its former slots. A Redis node without slots doesn't notice that it
- * has been replaced, and continues to import. Once the move has ended, only its nodes.conf shows
- * either. */
+/* A Redis or Valkey node that was receiving slots when it failed may have saved a claim that no
+ * other node has heard of. When it returns, it can take these slots, and with them all its former
+ * ones. A Redis node without slots doesn't notice that it has been replaced, and continues to
+ * import. Once the move has ended, only its nodes.conf shows either. */
 static void findings_advise_return(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
     struct finding_text usual = recovery_advise_return(model, index);
-    const char *danger = NULL;
-    if (recovery_may_run(model, node, "valkey"))
-        danger =
-            "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
-            "Valkey can then claim these slots, and other nodes delete newer keys";
-    else if (recovery_may_run(model, node, "redis"))
-        danger =
-            "if it was receiving its first slot when it failed, don't start it with its "
-            "nodes.conf: it would remain a primary, and fix would bring back deleted keys from it";
-    if (entry != NULL && !node->replica && danger != NULL)
+    if (entry != NULL && !node->replica &&
+        (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis")))
         finding_advise(finding,
-            "%s. Keep its files, run %s remove %s, and add an empty node instead. Otherwise, %s",
-            danger, finding_command(model, entry).text, finding->name, usual.text);
+            "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
+            "Redis and Valkey can then claim slots with outdated keys, and other nodes delete the "
+            "newer ones. Keep its files, run %s remove %s, and add an empty node instead. "
+            "Otherwise, %s",
+            finding_command(model, entry).text, finding->name, usual.text);
     else
         finding_advise(finding, "%s", usual.text);
 }
@@ -478,9 +473,9 @@ static void findings_find_unsaved_conf(
             "%s can't write its nodes.conf, so %s", finding_node_name(model, i).text,
             model->nodes[i]->replica ? "it may not take over automatically if its primary fails"
                                      : "a restart could undo changes to its role and slots");
-        finding_advise(
-            finding, "don't restart it yet. Make its directory writable or free up disk space (its "
-                     "log shows the error), and it will save the file automatically");
+        finding_advise(finding,
+            "don't restart it yet. Make its directory writable or free up disk space (its "
+            "log shows the error), and it will save the file automatically");
     }
 }
 

@@ -396,7 +396,8 @@ void step_move_replicas_finish(struct operation *operation)
         return;
     step_log(operation,
         "warning: no replica of %s has confirmed the most recently moved keys. If that node has "
-        "failed or been replaced, they may be lost: copy its files before you start it again",
+        "failed or been replaced, they may be lost: copy its files, and run slotctl check before "
+        "you start it again",
         target);
     if (step_move_is_ending(operation))
         return;

@@ -98,8 +98,8 @@ Test(console_recovery_slots, the_keys_of_a_shard_without_open_slots_are_saved_bu
 
 Test(console_recovery_slots, a_replaced_primary_of_redis_or_valkey_may_do_harm_when_it_returns)
 {
-    static const char *const advice_for_server[] = { "start it again", "its first slot",
-        "Valkey can then claim" };
+    static const char *const advice_for_server[] = { "start it again",
+        "if slots were being moved to it when it failed, don't start it", "Valkey can then claim" };
     for (int i = 0; i < 6; i++) {
         int server = i / 2;
         bool was_seen = i & 1;
