@@ -217,6 +217,17 @@ static const struct model_last_seen *lost_keys_find_by_lineage(
     return NULL;
 }
 
+/* Whether another primary has continued the history that was seen, and has its slots. The node
+ * was then replaced, and has returned with slots that it was receiving. */
+static bool lost_keys_has_successor(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    int owner = seen->first_slot < SLOT_COUNT ? model->slots[seen->first_slot].owner : MODEL_NOBODY;
+    return owner != MODEL_NOBODY && model->nodes[owner] != node &&
+           lost_keys_shared_offset(seen, model->nodes[owner]) >= seen->offset &&
+           model->nodes[owner]->slot_count >= seen->slots;
+}
+
 /* The sighting of a shard whose slots have changed since; or NULL. Its key count says little now,
  * so it is used only if the primary has lost data by other evidence: it has started empty, has
  * copied an empty node, or its history ends before the sighting. */
@@ -225,7 +236,8 @@ static const struct model_last_seen *lost_keys_find_before_move(
 {
     const struct model_last_seen *seen =
         primary->slot_count > 0 ? lost_keys_find_by_lineage(model, primary) : NULL;
-    if (seen == NULL || lost_keys_is_same_process(seen, primary))
+    if (seen == NULL || lost_keys_is_same_process(seen, primary) ||
+        lost_keys_has_successor(model, seen, primary))
         return NULL;
     double expected = (double)seen->keys * MIN(primary->slot_count, seen->slots) / seen->slots;
     bool has_loaded_nothing =
@@ -755,6 +767,43 @@ static const char *lost_keys_describe_overwriting(const struct model_node *node)
                : ". Keys of that database may have overwritten those of another";
 }
 
+/* Whether another process that is still running was seen as the successor of this node. */
+static bool lost_keys_was_seen_replaced(const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; node->last_seen.replid[0] != '\0' && i < model->node_count; i++) {
+        const struct model_last_seen *seen = &model->nodes[i]->last_seen;
+        if (seen->slots > 0 && !seen->is_replica &&
+            strcmp(seen->replid2, node->last_seen.replid) == 0 &&
+            strcmp(seen->run_id, model->nodes[i]->run_id) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Whether a replaced primary has returned, and has slots without having synchronized. Redis and
+ * Valkey can do that with a claim that they saved just before a crash. Key counts don't show that
+ * its values are outdated. */
+static bool lost_keys_has_reclaimed_slots(const struct model *model, const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    return !model_node_is_slotd(node) && node->slot_count > 0 && node->shard >= 0 &&
+           node->figures.replicated_bytes == 0 && seen->slots > 0 && !seen->is_replica &&
+           strcmp(seen->run_id, node->run_id) != 0 &&
+           (lost_keys_has_successor(model, seen, node) || lost_keys_was_seen_replaced(model, node));
+}
+
+static struct model_event lost_keys_describe_reclaim(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    struct model_event loss = lost_keys_event(&node->id, model->merged_wall, false);
+    text_print(loss.text, sizeof loss.text,
+        "shard %s may have lost keys and writes: %s had been replaced, but owns %s after a "
+        "restart, and hasn't synchronized since that restart",
+        model->shards[node->shard].letter, finding_node_name(model, index).text,
+        format_slots(&node->slots).text);
+    return loss;
+}
+
 /* Whether a report about the same shard includes this loss. A console reports a loss a few seconds
  * late, and may not have seen the keys that were written before or after the restart. */
 static bool lost_keys_is_covered(const struct lost_keys_fate *fate, const struct model_event *known)
@@ -787,6 +836,10 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
             "has no such database%s",
             model->shards[node->shard].letter, database, finding_node_name(model, index).text,
             lost_keys_describe_overwriting(node));
+        return LOST_KEYS_LOST;
+    }
+    if (fate.result == LOST_KEYS_NONE && lost_keys_has_reclaimed_slots(model, node)) {
+        *loss = lost_keys_describe_reclaim(model, index);
         return LOST_KEYS_LOST;
     }
     if (fate.result != LOST_KEYS_LOST)

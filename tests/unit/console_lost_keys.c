@@ -409,6 +409,35 @@ Test(console_lost_keys, keys_from_an_append_only_file_that_was_disabled_are_not_
     cr_expect_not_null(strstr(loss.text, "unless they were loaded"), "%s", loss.text);
 }
 
+/* 7002 has the former slots of 7001, which has returned with others. */
+Test(console_lost_keys, a_replaced_primary_that_returns_with_new_slots_is_named)
+{
+    struct model_event loss;
+    struct model_node *node =
+        come_back("run_id:b\r\nredis_version:8.6.2\r\n"
+                  "rdb_last_load_keys_loaded:0\r\ntotal_net_repl_input_bytes:0");
+    node->last_seen.first_slot = 5461;
+    fake_cluster_say(model, 7002, "master_replid2:old\r\nsecond_repl_offset:101\r\n");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect(strstr(loss.text, "7001 had been replaced, but owns slots 0-5460"), "%s", loss.text);
+}
+
+Test(console_lost_keys, a_replaced_primary_that_takes_its_shard_back_without_a_sync_is_named)
+{
+    for (int received = 0; received < 2; received++) {
+        struct model_event loss;
+        come_back(scratch_printf("run_id:b\r\nredis_version:7.0.15\r\n"
+                                 "rdb_last_load_keys_loaded:5461\r\ndb0:keys=5461,expires=0\r\n"
+                                 "total_net_repl_input_bytes:%d",
+            received));
+        cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "an ordinary restart");
+        fake_cluster_say(model, 7004, "run_id:a\r\nrole:slave\r\n");
+        model->nodes[fake_cluster_find(model, 7004)]->last_seen =
+            (struct model_last_seen){ .run_id = "a", .replid2 = "old", .slots = 5460 };
+        cr_expect_eq(compare(&loss), received ? LOST_KEYS_NONE : LOST_KEYS_LOST);
+    }
+}
+
 Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
 {
     struct model_event loss;
