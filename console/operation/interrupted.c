@@ -134,6 +134,21 @@ bool interrupted_may_have_lost_keys(
     return arrival == ARRIVAL_LOST || arrival == ARRIVAL_UNKNOWN;
 }
 
+bool interrupted_has_unconfirmed_keys(const struct model *model, const struct node_id *target)
+{
+    struct operation_entries entries;
+    bool found = false;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count && !found; i++) {
+        const json_t *position =
+            json_object_get(json_object_get(entries.items[i].state, "unconfirmed"), target->text);
+        found = position != NULL &&
+                interrupted_trace(model, target->text, position, &(int){ 0 }) != ARRIVAL_SAFE;
+    }
+    operation_file_free_all(&entries);
+    return found;
+}
+
 void interrupted_read(const struct model *model, struct operation_entries *entries)
 {
     size_t kept = 0;

@@ -46,6 +46,9 @@ bool interrupted_may_have_lost_keys(
 /* The same for any unfinished operation, if the successor of its target is known to lack writes. If
  * that is only possible, returns false, but sets `warning`, which is empty otherwise. */
 bool interrupted_find_lost_keys(const struct model *model, struct error *warning);
+/* Whether this target of an unfinished operation has failed or been replaced, and its shard isn't
+ * known to have the last keys that it received. */
+bool interrupted_has_unconfirmed_keys(const struct model *model, const struct node_id *target);
 /* False if a target of the operation may have the only copy of moved keys, but is down and hasn't
  * been replaced, or has been forgotten. */
 bool interrupted_check_targets(

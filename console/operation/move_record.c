@@ -1,8 +1,8 @@
 /* If fewer keys are found than were sent, they may have expired, or clients have deleted them: then
  * the nodes say that keys have expired or were evicted, or that commands have run which delete
  * keys. Otherwise the keys are lost. That happens if the target lost a slot for a moment, which two
- * crossing moves can cause in Redis (step_move_crossing.c). If the target has restarted, no
- * explanation is accepted.
+ * crossing moves can cause in Redis (step_move_crossing.c). If the target has restarted, or has
+ * been replaced before a replica confirmed the keys, no explanation is accepted.
  *
  * Most commands delete at most one key, DEL and UNLINK keys of one slot, and only FLUSHALL and the
  * like more. So a few commands can't account for many missing keys or slots. Nodes count commands
@@ -165,6 +165,11 @@ enum move_verdict move_record_judge(
             target, source);
     } else if (shortfall->is_disowned || record->is_disowned) {
         error_set(text, "%s has given up slots that it had just received", target);
+    } else if (shortfall->is_unconfirmed) {
+        error_set(text,
+            "%s was replaced before a replica had confirmed all the keys that %s sent; they may "
+            "also have expired or been deleted",
+            target, source);
     } else if (move_record_is_explained(shortfall, evicted) &&
                move_record_looks_wiped(shortfall, evicted)) {
         error_set(text,

@@ -55,6 +55,7 @@ struct move_shortfall {
     int64_t evicted[MOVE_ENDS]; /* 0 if unknown */
     bool is_unknown;            /* the counters of an end are missing, or were reset */
     bool has_restarted;         /* the target */
+    bool is_unconfirmed;        /* see interrupted_has_unconfirmed_keys */
     bool has_new_epoch;         /* the source's config epoch has risen during the move */
     bool is_disowned;           /* the target has given up some of these slots */
 };

@@ -333,6 +333,8 @@ static enum move_verdict move_recount_judge(const struct move_recount *recount, 
         source != MODEL_NOBODY && !recount->model->nodes[source]->replica &&
         recount->model->nodes[source]->config_epoch > recount->record.source_epoch;
     shortfall.has_restarted &= target != MODEL_NOBODY && !recount->model->nodes[target]->replica;
+    shortfall.is_unconfirmed =
+        interrupted_has_unconfirmed_keys(recount->model, &recount->record.ids[MOVE_TARGET]);
     if (shortfall.is_disowned) /* new keys may hide the loss in the other disowned slots */
         slot_set_add_all(&shortfall.slots, &recount->source.disowned);
     return move_record_judge(&recount->record, &shortfall, text);

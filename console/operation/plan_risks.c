@@ -494,6 +494,7 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
     struct error warning;
     int restarted = interrupted_find_restarted(model);
     bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
+    lacks_arrivals |= plan->kind == PLAN_REPAIR && warning.text[0] != '\0';
     plan->may_have_lost_keys |=
         restarted != MODEL_NOBODY || lacks_arrivals || model->move_loss[0] != '\0';
     if (model->move_loss[0] != '\0')

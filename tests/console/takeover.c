@@ -253,12 +253,14 @@ static void expect_unrecorded_keys_to_be_reported(int signal_to_slotctl)
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     node_expect(source, "OK", "CLIENT UNPAUSE");
     wait_until(30000, node_integer(source, "DBSIZE") == 0);
+    node_expect(source, "0", "DEL b"); /* must not explain the missing key */
     node_kill(target);
     kill(pid, signal_to_slotctl);
     wait_until(90000, slotctl_has_ended(pid) && node_has_role(replica, "master"));
     cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("may be lost"), "%s", slotctl_output);
+    expect_found(port, "keys-lost", "warning", "1 key of slot 0 may be lost");
 }
 
 Test(console_takeover, keys_that_arrived_after_the_last_known_offset_may_be_lost, LONG_TEST)
