@@ -49,7 +49,10 @@ static json_t *config_ask(struct cli *cli, struct cli_nodes *nodes, const char *
     for (size_t i = 0; i < nodes->count; i++) {
         const struct cli_node *node = &nodes->items[i];
         if (node->error[0] != '\0') {
-            cli_fail(cli, CLI_PROBLEM, "%s: %s", node->name, node->error);
+            cli_fail(cli, CLI_PROBLEM, "%s: %s%s", node->name, node->error,
+                nodes->count > 1 && node->reply == NULL
+                    ? "; to leave that node out, select the others with --at"
+                    : "");
             json_decref(directives);
             return NULL;
         }

@@ -412,6 +412,20 @@ static void findings_add_stale_aof(
         finding->severity = FINDING_NOTE;
 }
 
+/* The options of an advised `config set`, which fails unless all nodes that it changes answer. */
+static struct finding_text findings_config_options(
+    const struct model *model, const struct model_node *node)
+{
+    struct finding_text options;
+    bool all_answer = true;
+    for (size_t i = 0; i < model->node_count; i++)
+        all_answer &= model->nodes[i]->contact == MODEL_ANSWERED;
+    text_print(options.text, sizeof options.text, "%s%s%s",
+        node->figures.lacks_config_file ? "" : " --rewrite", all_answer ? "" : " --at ",
+        all_answer ? "" : node->id.text);
+    return options;
+}
+
 /* For a cluster in which some nodes would share their append-only file. */
 static void findings_advise_snapshots(
     struct finding *finding, const struct model *model, const struct model_node *node)
@@ -426,7 +440,7 @@ static void findings_advise_snapshots(
             "don't enable appendonly, because some nodes have the same dir and appendfilename. "
             "Enable snapshots instead%s: %s config set save '%s'%s",
             has_file ? "" : ", also in the command that starts it",
-            finding_command(model, node).text, rules, has_file ? " --rewrite" : "");
+            finding_command(model, node).text, rules, findings_config_options(model, node).text);
 }
 
 static void findings_find_unsaved(
@@ -479,14 +493,16 @@ static void findings_find_unsaved(
             finding_advise(finding,
                 "it has no configuration file, so add --appendonly yes to the command that starts "
                 "it, but don't restart it yet. Then enable the directive in the running node%s%s%s "
-                "config set appendonly yes",
-                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text);
+                "config set appendonly yes%s",
+                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text,
+                findings_config_options(model, node).text);
         else
             finding_advise(finding,
                 "make sure that neither its command line nor an included file sets appendonly no, "
                 "which would override the change after a restart. Then enable the directive%s%s%s "
-                "config set appendonly yes --rewrite",
-                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text);
+                "config set appendonly yes%s",
+                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text,
+                findings_config_options(model, node).text);
         if (setting_evicts_any_key(&node->settings)) /* the application can do without them */
             finding->severity = FINDING_NOTE;
     }

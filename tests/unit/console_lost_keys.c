@@ -668,7 +668,7 @@ Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
     const struct finding *finding = fake_cluster_finding(model, "nothing-saved");
     cr_assert_not_null(finding);
     cr_expect_eq(finding->severity, FINDING_WARNING);
-    cr_expect_not_null(strstr(finding->advice, "--rewrite"), "%s", finding->advice);
+    cr_expect_not_null(strstr(finding->advice, "--rewrite --at "), "%s", finding->advice);
     cr_expect_not_null(strstr(finding->advice, "command line"), "%s", finding->advice);
     fake_cluster_say(model, 7001, "config_file:\r\ndb0:keys=5,expires=0\r\n");
     fake_cluster_update(model);
