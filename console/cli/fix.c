@@ -294,12 +294,13 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
             met ? plan_repair_meet_caveat : "");
         return fix_leave(fix, finding, error.text);
     }
-    if (finding->repair == REPAIR_NONE && finding->advice[0] != '\0')
-        return fix_leave(fix, finding, finding->advice); /* an error may be too short for it */
     struct plan_loss accepted = { &fix->lossy, fix->may_evict && !fix_exceeds_range(fix, finding),
         &fix->merged };
-    if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
-        return fix_leave_unplanned(fix, finding, error.text);
+    if (!plan_repair(cli->model, finding, &accepted, &plan, &error)) {
+        /* An error may be too short for the whole advice. */
+        bool is_advice = bytes_start_with(bytes_of(finding->advice), bytes_of(error.text));
+        return fix_leave_unplanned(fix, finding, is_advice ? finding->advice : error.text);
+    }
     if (plan.kind == PLAN_FAILOVER && plan.steps[0].strays > 0) {
         struct slot_set slots = fix_find_lossy_slots(fix, finding, &plan);
         if (!slot_set_is_subset(&slots, &fix->lossy)) {

@@ -115,10 +115,10 @@ static void findings_advise_on_leftovers(
         "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
         "the merge stops at a key whose value differs. To discard it, run %s on %s for each %s, "
         "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost. "
-        "For the affected slots, see %s on %s",
+        "Use only the slots of this finding, which slotctl check --json lists in full: other open "
+        "slots may have the only copy of their keys",
         counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
-        has_flushslot ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists",
-        has_flushslot ? "cluster_leftover_slots in INFO" : "CLUSTER NODES", name.text);
+        has_flushslot ? "affected slot" : "key that CLUSTER GETKEYSINSLOT lists");
 }
 
 /* If the owner is down, the holder's keys have been counted only as strays. */

@@ -267,7 +267,7 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
     cr_expect(slotctl_printed("may be outdated") &&
                   slotctl_printed("the copy has 3 keys, and the owner has 1 key") &&
                   slotctl_printed("CLUSTER FLUSHSLOT") && slotctl_printed("--merge SLOTS") &&
-                  slotctl_printed("cluster_leftover_slots"),
+                  slotctl_printed("only the slots of this finding"),
         "%s", slotctl_output);
     cr_expect_eq(slotctl("%s reshard --to %s --range 3300 --yes", options, node_id(holder)), 1);
     cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);

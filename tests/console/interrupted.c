@@ -722,7 +722,9 @@ Test(console_interrupted, keys_that_redis_loads_from_an_old_file_do_not_come_bac
     cr_expect(slotctl("-p %d reshard --to %d --range 16000 --yes", port, node_port(source)) == 1 &&
                   slotctl_printed("before you move keys to that node"),
         "%s", slotctl_output);
-    cr_expect(slotctl("-p %d fix slots-open --yes", port) == 1 && slotctl_printed("ASKING and DEL"),
+    cr_expect(slotctl("-p %d fix slots-open --yes", port) == 1 &&
+                  slotctl_printed("ASKING and DEL") &&
+                  slotctl_printed("the only copy of their keys"),
         "%s", slotctl_output);
     node_expect(owner, "(nil)", "GET {06S}deleted");
     cr_expect_eq(slotctl("-p %d fix slots-open --merge 0 --yes", port), 0, "%s", slotctl_output);
