@@ -30,6 +30,7 @@ static const struct {
     [PLAN_EMPTY] = { CHANGES, NOTHING },
     [PLAN_FORGET] = { CHANGES, NOTHING },
     [PLAN_CLAIM] = { USES, NOTHING },
+    [PLAN_RELEARN] = { USES, USES },
     [PLAN_GIVE_UP] = { USES, USES },
     [PLAN_REVEAL] = { USES, USES },
     [PLAN_TLS_PREPARE] = { CHANGES, NOTHING },

@@ -70,6 +70,7 @@ enum plan_step_kind {
     PLAN_EMPTY,       /* node, which knows no others, gives up its slots and keys; peer has them */
     PLAN_FORGET,      /* all others forget node */
     PLAN_CLAIM,       /* node becomes the owner of slots, with a new config epoch */
+    PLAN_RELEARN,     /* node forgets that peer owns a slot, and hears it again on the bus */
     PLAN_GIVE_UP,     /* node no longer owns slots, but peer does; it keeps their keys */
     PLAN_REVEAL,      /* node imports from peer those of the slots in which it has hidden keys */
     PLAN_BUMP_EPOCH,  /* node gets a new config epoch, the highest */

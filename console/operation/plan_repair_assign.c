@@ -5,6 +5,7 @@
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/open_slots.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/last_seen.h"
@@ -400,6 +401,42 @@ static void plan_repair_tell_importers(
     }
 }
 
+/* A slot that the node has without any doubt; SLOT_COUNT: there is none. */
+static unsigned plan_repair_find_stable_slot(const struct model *model, int owner)
+{
+    unsigned s = 0;
+    while (s < SLOT_COUNT && (model->slots[s].owner != owner || model->slots[s].denied ||
+                                 model->slots[s].disputed || open_slots_has(model, s)))
+        s++;
+    return s;
+}
+
+/* If slots return to the owner that had lost them, Redis 7.0.12 to 7.2.1 keeps them marked as
+ * unclaimed. When fix then finishes a move to such a node, any delayed message of the source makes it
+ * delete the keys (step_move_gossip.c). The marks are cleared only by a message that differs from
+ * what the node knows, so it forgets one slot. */
+static void plan_repair_clear_marks(
+    const struct repair *repair, int owner, const struct slot_set *slots)
+{
+    const struct model *model = repair->model;
+    unsigned stable = plan_repair_find_stable_slot(model, owner);
+    for (int i = 0; stable < SLOT_COUNT && i < (int)model->node_count; i++) {
+        bool is_target = false;
+        if (i == owner || !model_node_keeps_unclaimed_slots(model->nodes[i]))
+            continue;
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            is_target |= slot_set_has(slots, s) && model->slots[s].owner == owner &&
+                         open_slots_target(model, s) == i;
+        if (!is_target)
+            continue;
+        int node = plan_add_node(repair->plan, model, i);
+        struct plan_step *step = plan_add_step(
+            repair->plan, PLAN_RELEARN, node, plan_add_node(repair->plan, model, owner));
+        step->slots = memory_alloc_zeroed(1, sizeof *step->slots);
+        slot_set_add(step->slots, stable);
+    }
+}
+
 bool plan_repair_assign(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -418,9 +455,12 @@ bool plan_repair_assign(const struct repair *repair)
     for (int i = 0; possible && i < (int)model->node_count; i++)
         if (shares.counts[i] > 0)
             plan_repair_add_claim(repair, i, &shares.sets[i]);
-    for (int i = 0; possible && i < (int)model->node_count; i++)
-        if (shares.counts[i] > 0)
+    for (int i = 0; possible && i < (int)model->node_count; i++) {
+        if (shares.counts[i] > 0) {
             plan_repair_tell_importers(repair, i, &shares.sets[i]);
+            plan_repair_clear_marks(repair, i, &shares.sets[i]);
+        }
+    }
     free(shares.sets);
     free(shares.counts);
     plan_repair_note_loss(repair);

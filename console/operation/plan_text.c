@@ -64,6 +64,8 @@ static const struct {
     [PLAN_EMPTY] = { "empty", "%n deletes its data%k" },
     [PLAN_FORGET] = { "forget", "all other nodes forget %n" },
     [PLAN_CLAIM] = { "claim", "%n becomes the owner of %s%k" },
+    [PLAN_RELEARN] = { "relearn",
+        "%n relearns the slots of %p, and may answer CLUSTERDOWN for a few seconds" },
     [PLAN_GIVE_UP] = { "give-up", "%n releases %s to %p, but keeps the keys%k" },
     [PLAN_REVEAL] = { "reveal", "%n marks the slots of its hidden keys%k as importing" },
     [PLAN_BUMP_EPOCH] = { "bump-epoch", "%n gets a new config epoch, the highest in the cluster" },

@@ -28,6 +28,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_FORGET] = step_setup,
     [PLAN_BUMP_EPOCH] = step_setup,
     [PLAN_CLAIM] = step_claim,
+    [PLAN_RELEARN] = step_claim_relearn,
     [PLAN_GIVE_UP] = step_give_up,
     [PLAN_REVEAL] = step_reveal,
     [PLAN_AGREE] = step_wait,
@@ -386,7 +387,7 @@ static bool step_cancel(struct operation *operation)
     enum plan_kind plan = operation->plan.kind;
     enum plan_step_kind next = step_current(operation)->kind;
     if (!step_may_cancel(operation) || (plan == PLAN_ADD && next == PLAN_AGREE) ||
-        next == PLAN_BAR_ELECTION || next == PLAN_ALLOW_ELECTION)
+        next == PLAN_BAR_ELECTION || next == PLAN_ALLOW_ELECTION || next == PLAN_RELEARN)
         return false;
     if (plan == PLAN_CREATE && next != PLAN_REPLICATE && next != PLAN_WAIT_OK) {
         step_setup_undo(operation);

@@ -334,6 +334,7 @@ void step_failover(struct operation *operation);
 void step_failover_fail(struct operation *operation, const char *why);
 void step_roll_back(struct operation *operation);
 void step_claim(struct operation *operation);
+void step_claim_relearn(struct operation *operation);
 void step_give_up(struct operation *operation);
 void step_reveal(struct operation *operation);
 void step_parts(struct operation *operation); /* this move and those that follow it */

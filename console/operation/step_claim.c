@@ -205,3 +205,22 @@ void step_claim(struct operation *operation)
     for (size_t i = 0; i < operation->plan.node_count; i++)
         step_ask_words(operation, (int)i, step_claim_on_view, NULL, "CLUSTER", "NODES", NULL);
 }
+
+/* --- PLAN_RELEARN --- */
+
+/* After an error reply, the slot has no owner there, which is the goal. */
+static void step_claim_on_forgotten(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (reply == NULL)
+        step_command_fail(operation, node, error);
+    else
+        step_done(operation);
+}
+
+/* The plan's last step waits until the node knows the owner again. */
+void step_claim_relearn(struct operation *operation)
+{
+    operation->next_slot = 0;
+    step_claim_send(operation, "DELSLOTS", SLOT_COUNT, step_claim_on_forgotten);
+}

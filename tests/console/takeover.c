@@ -558,35 +558,55 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     node_expect(replica, "v", "GET k");
 }
 
-/* The former source gets the last slot back, and then reads a message in which the target still
- * claims it. Returns whether it has kept the slot each time. */
+/* The node takes the slot, and then reads a message in which the owner still claims it. Returns
+ * whether it has kept the slot. */
+static bool ignores_delayed_claim(struct node *node, struct node *owner, int slot)
+{
+    struct client *client = node_client(node);
+    const char *id = node_id(node), *owner_id = node_id(owner);
+    int64_t sent = messages(owner, "meet_sent"), received = messages(node, "meet_received");
+    node_pause(node);
+    node_expect(owner, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(node));
+    wait_until(20000, messages(owner, "meet_sent") > sent);
+    client_queue(client, "CLUSTER SETSLOT %d IMPORTING %s", slot, owner_id);
+    client_queue(client, "CLUSTER SETSLOT %d NODE %s", slot, id);
+    client_flush(client);
+    node_resume(node);
+    client_expect_success(client, 2);
+    wait_until(20000, messages(node, "meet_received") > received &&
+                          strstr(node_text(owner, "CLUSTER NODES"), "handshake") == NULL);
+    return cluster_owner_of_slot(&(struct cluster){ { node, owner }, 2 }, (unsigned)slot) == node;
+}
+
+/* Returns whether the former source could take the last slot back each time. */
 static bool moves_leave_no_mark(void)
 {
     enum { ROUNDS = 12, SLOTS = 30 };
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    struct client *client = node_client(source);
-    const char *source_id = node_id(source), *target_id = node_id(target);
     for (int slot = SLOTS - 1; slot < ROUNDS * SLOTS; slot += SLOTS) {
         cr_assert_eq(slotctl("-p %d --yes reshard --to %s --range %d-%d", node_port(source),
-                         target_id, slot - SLOTS + 1, slot),
+                         node_id(target), slot - SLOTS + 1, slot),
             0, "%s", slotctl_output);
-        int64_t sent = messages(target, "meet_sent"), received = messages(source, "meet_received");
-        node_pause(source);
-        node_expect(target, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(source));
-        wait_until(20000, messages(target, "meet_sent") > sent);
-        client_queue(client, "CLUSTER SETSLOT %d IMPORTING %s", slot, target_id);
-        client_queue(client, "CLUSTER SETSLOT %d NODE %s", slot, source_id);
-        client_flush(client);
-        node_resume(source);
-        client_expect_success(client, 2);
-        wait_until(20000, messages(source, "meet_received") > received &&
-                              strstr(node_text(target, "CLUSTER NODES"), "handshake") == NULL);
-        if (cluster_owner_of_slot(cluster, (unsigned)slot) != source)
+        if (!ignores_delayed_claim(source, target, slot))
             return false;
     }
     return true;
+}
+
+Test(console_takeover, fix_leaves_no_open_slot_marked_as_unclaimed_on_redis, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *owner = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(owner, "OK", "SET {06S} v"); /* slot 0 */
+    node_expect(owner, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_expect(owner, "OK", "CLUSTER DELSLOTS 0");
+    cr_assert_eq(slotctl("-p %d --yes fix slots-lost", node_port(owner)), 0, "%s", slotctl_output);
+    int64_t pongs = messages(target, "pong_received");
+    wait_until(20000, messages(target, "pong_received") > pongs); /* with the owner's new epoch */
+    cr_expect(ignores_delayed_claim(target, owner, 0));
 }
 
 /* Without step_move_gossip.c, about one move in four leaves a mark. With it, about one in a
