@@ -32,7 +32,7 @@
  *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
- * It also waits for any node of the shard that is loading its files and already has more keys.
+ * It also waits for any node of the shard that is loading newer files.
  *
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling of
@@ -346,7 +346,7 @@ static bool election_is_loading(const struct cluster *cluster, const struct clus
 static void election_note_loading_siblings(struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    bool found = primary != NULL && health_is_fuller_node_loading(cluster);
+    bool found = primary != NULL && health_is_newer_node_loading(cluster);
     for (size_t i = 0; primary != NULL && i < cluster->nodes.count; i++)
         found |= cluster->nodes.items[i]->primary == primary &&
                  election_is_loading(cluster, cluster->nodes.items[i]);
@@ -363,13 +363,24 @@ static bool election_is_urgent(
                link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER);
 }
 
-/* A replica that has been connected since its start doesn't wait: a file with more keys is probably
- * just older. */
+/* A primary that has loaded its files can remain flagged as failed for a while. */
+static bool election_has_newer_primary(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    return !replication->primary_lost_data && primary->offset > replication->offset &&
+           link_is_up(primary) &&
+           cluster->now - primary->offset_time < cluster->config.node_timeout;
+}
+
+/* Only a replica that has nothing but its own files waits. One that has been connected lacks the
+ * last writes at most, which doesn't justify an outage. */
 static bool election_awaits_loading_node(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    return replication->age < 0 && health_is_fuller_node_loading(cluster) &&
-           !election_is_urgent(cluster, replication);
+    return replication->age < 0 && !election_is_urgent(cluster, replication) &&
+           (health_is_newer_node_loading(cluster) ||
+               election_has_newer_primary(cluster, replication));
 }
 
 /* When the best sibling stops asking, the others take their turns in order. */
@@ -589,8 +600,7 @@ void election_check(struct cluster *cluster)
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
     else if (awaits_load)
-        election_log_reason(
-            cluster, "Waiting for a node that is loading more keys than this one has.");
+        election_log_reason(cluster, "Waiting for a node that is starting with newer data.");
     else if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&

@@ -15,7 +15,7 @@
  * be down, and Redis refuses for two node timeouts after an earlier failover. If it has started
  * without its data, it waits a whole node timeout for a replica whose process may be running: that
  * replica may only be stalled or cut off. And it waits for a node of its shard that is still
- * loading its files, if that node already has more keys (loading_notice.c).
+ * loading its files, unless its own are at least as new (loading_notice.c).
  *
  * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
  * offset would not show that it has less. With several replicas, snapshots are also refused just
@@ -137,23 +137,41 @@ static bool health_is_primary_or_sibling(
            (node == primary || node->primary == primary);
 }
 
-void health_note_loading(struct cluster *cluster, const struct cluster_node *node, uint64_t keys)
+/* A load that starts over after each crash makes no progress either. */
+static bool health_load_progresses(struct cluster_node *node, uint64_t bytes, int64_t now)
 {
+    enum { STALLED = 60 * 1000 }; /* ms */
+    if (bytes > node->loaded_bytes || node->loaded_time <= node->offset_time) {
+        node->loaded_bytes = bytes;
+        node->loaded_time = now;
+    }
+    return now - node->loaded_time < STALLED;
+}
+
+void health_note_loading(struct cluster *cluster, const struct message_loading *loading)
+{
+    struct cluster_node *node = nodes_find(&cluster->nodes, &loading->id);
     if (node == NULL ||
-        !(health_is_in_shard(cluster, node) || health_is_primary_or_sibling(cluster, node)) ||
-        keys <= cluster->host.count_all_keys(cluster->host.context))
+        !(health_is_in_shard(cluster, node) || health_is_primary_or_sibling(cluster, node)))
         return;
-    if (node_is_primary(cluster->myself) && cluster->health.starting) {
-        if (!health_is_fuller_node_loading(cluster))
+    struct cluster_replication own = cluster->host.replication(cluster->host.context);
+    bool is_primary = node_is_primary(cluster->myself);
+    bool is_newer = is_primary ? own.is_empty || own.loaded_offset < loading->offset
+                               : own.offset < loading->offset;
+    if (!is_newer || !health_load_progresses(node, loading->bytes, cluster->now))
+        return;
+    if (is_primary && cluster->health.starting) {
+        if (!health_is_newer_node_loading(cluster))
             cluster_log(cluster, LOG_NOTICE,
-                "Waiting for node %s, which is loading its data and has more keys than this node",
+                "Waiting for node %s, which is loading its files and may have newer data. To "
+                "serve clients without that data, stop that node",
                 node_label(node).text);
         health_note_candidate(cluster, true);
     }
     cluster->health.loading_end = cluster->now + NEXT_REQUEST;
 }
 
-bool health_is_fuller_node_loading(const struct cluster *cluster)
+bool health_is_newer_node_loading(const struct cluster *cluster)
 {
     return cluster->now < cluster->health.loading_end;
 }

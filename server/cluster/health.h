@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 struct cluster;
-struct cluster_node;
+struct message_loading;
 
 struct health {
     bool ok;
@@ -15,7 +15,7 @@ struct health {
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
     int64_t empty_delay_end; /* an empty primary may wait for its replicas until then */
     int64_t sync_delay_end;  /* it sends no snapshots until then */
-    int64_t loading_end;     /* see health_is_fuller_node_loading */
+    int64_t loading_end;     /* see health_is_newer_node_loading */
     bool delays_syncs;       /* as of the last check */
     bool had_replicas;       /* at the start, its shard had other nodes */
     bool awaits_replica;     /* cluster_awaits_replica, as of the last check */
@@ -29,11 +29,10 @@ void health_start(struct cluster *cluster);
 /* Called when a replica of this node is about to replace it although it is up. is_loading: the
  * replica is still loading a snapshot. */
 void health_note_candidate(struct cluster *cluster, bool is_loading);
-/* Called when a node reports that it is loading its files, and has this many keys so far. node:
- * NULL if it is unknown. */
-void health_note_loading(struct cluster *cluster, const struct cluster_node *node, uint64_t keys);
-/* Whether a node of this shard is loading its files, and already has more keys than this one. */
-bool health_is_fuller_node_loading(const struct cluster *cluster);
+/* Called when a node reports that it is loading its files. */
+void health_note_loading(struct cluster *cluster, const struct message_loading *loading);
+/* Whether a node of this shard is loading files that are newer than this node's data. */
+bool health_is_newer_node_loading(const struct cluster *cluster);
 /* Called when a node of this shard has taken some of this primary's slots, but not all. */
 void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);

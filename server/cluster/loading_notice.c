@@ -1,7 +1,7 @@
 /* A node joins the cluster bus only after it has loaded its files, which can take minutes. When a
  * whole shard restarts, the node with the least data is therefore the first to be ready. To keep
- * that node from serving the slots, a loading node reports its number of keys to the members of its
- * shard in nodes.conf. Those that have fewer keys wait for it (health.c, election.c).
+ * that node from serving the slots, a loading node reports the replication offset of its file to the
+ * members of its shard in nodes.conf. Those with older data wait for it (health.c, election.c).
  *
  * A notice must not count as a sign of life, or a loading primary would not be replaced. So it has
  * a connection of its own, and its header names no member. Other servers ignore such messages. */
@@ -16,8 +16,7 @@
 
 enum {
     INTERVAL_MS = 200,
-    RECONNECT_MS = 2000,    /* nothing is answered, so a dead connection would go unnoticed */
-    STALLED_MS = 60 * 1000, /* after this long without progress, the shard stops waiting */
+    RECONNECT_MS = 2000, /* nothing is answered, so a dead connection would go unnoticed */
 };
 
 struct recipient {
@@ -34,7 +33,6 @@ static struct {
     bool is_replica;
     struct recipient *recipients; /* owned; an index is also the ID of the link */
     size_t count;
-    int64_t bytes, progress_ms; /* the last progress, and its monotonic time */
 } notice;
 
 static void loading_notice_on_connected(void *arg, uint64_t link)
@@ -50,10 +48,13 @@ static void loading_notice_on_lost(void *arg, uint64_t link)
     notice.recipients[link].reconnect_ms = 0;
 }
 
-static void loading_notice_send(uint64_t keys, int64_t now)
+static void loading_notice_send(struct loading_progress progress)
 {
+    struct message_loading loading = { notice.id, (uint64_t)progress.offset,
+        (uint64_t)progress.bytes };
+    int64_t now = clock_monotonic_ms();
     struct buffer message = { 0 };
-    message_encode_loading(&(struct message_loading){ notice.id, keys }, &message);
+    message_encode_loading(&loading, &message);
     for (size_t i = 0; i < notice.count; i++) {
         struct recipient *recipient = &notice.recipients[i];
         if (now >= recipient->reconnect_ms) {
@@ -67,20 +68,13 @@ static void loading_notice_send(uint64_t keys, int64_t now)
     buffer_free(&message);
 }
 
-/* The first key counts while it is being loaded: it may be very large. */
 static void loading_notice_on_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct loading_progress progress = notice.progress();
-    int64_t now = clock_monotonic_ms();
-    if (progress.bytes != notice.bytes) {
-        notice.bytes = progress.bytes;
-        notice.progress_ms = now;
-    }
-    bool may_lead = !notice.is_replica || !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
     if (progress.is_done)
         loading_notice_stop();
-    else if (may_lead && now - notice.progress_ms < STALLED_MS)
-        loading_notice_send(progress.keys > 0 ? progress.keys : 1, now);
+    else if (!notice.is_replica || !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER))
+        loading_notice_send(progress);
 }
 
 static size_t loading_notice_primary_of(const struct cluster_view *view, size_t node)
@@ -114,7 +108,6 @@ void loading_notice_start(struct event_base *base, struct loading_progress (*pro
         return;
     loading_notice_read_shard();
     notice.progress = progress;
-    notice.progress_ms = clock_monotonic_ms();
     notice.bus = bus_create(base, &handler);
     bus_set_tls(notice.bus, config_is(CONFIG_TLS_CLUSTER), false);
     notice.timer = event_new(base, -1, EV_PERSIST, loading_notice_on_timer, NULL);

@@ -9,8 +9,8 @@ struct event_base;
 
 struct loading_progress {
     bool is_done;
-    int64_t bytes; /* read so far */
-    uint64_t keys; /* loaded so far */
+    int64_t bytes;  /* read so far */
+    int64_t offset; /* the data has at least this replication offset */
 };
 
 /* Sends notices from this event loop until `progress` reports the end of the load. Call it after

@@ -49,6 +49,12 @@ enum update_offset {
     UPDATE_SIZE = UPDATE_AT_SLOTS + SLOT_BITMAP_SIZE,
 };
 
+enum loading_offset {
+    LOADING_AT_OFFSET = NODE_ID_LEN,
+    LOADING_AT_BYTES = LOADING_AT_OFFSET + 8,
+    LOADING_SIZE = LOADING_AT_BYTES + 8,
+};
+
 enum extension_type {
     EXTENSION_HOSTNAME = 0,
     EXTENSION_NODENAME = 1,
@@ -65,7 +71,6 @@ enum {
     EXTENSION_HEADER = 8,
     PUBLISH_HEADER = 8,
     BRIEFS_HEADER = 10,
-    LOADING_SIZE = NODE_ID_LEN + 8, /* the node, and its number of keys */
 };
 
 static const char message_signature[4] = { 'R', 'C', 'm', 'b' };
@@ -557,7 +562,8 @@ void message_encode_loading(const struct message_loading *loading, struct buffer
     static const struct slot_set no_slots;
     char payload[LOADING_SIZE];
     memcpy(payload, loading->id.text, NODE_ID_LEN);
-    message_put64(payload + NODE_ID_LEN, loading->keys);
+    message_put64(payload + LOADING_AT_OFFSET, loading->offset);
+    message_put64(payload + LOADING_AT_BYTES, loading->bytes);
     struct message message = { .type = MESSAGE_MODULE,
         .message_flags = MESSAGE_LOADING,
         .slots = &no_slots,
@@ -571,7 +577,8 @@ bool message_decode_loading(const struct message *message, struct message_loadin
     struct bytes payload = message->module_payload;
     if ((message->message_flags & MESSAGE_LOADING) == 0 || payload.len != LOADING_SIZE)
         return false;
-    loading->keys = message_get64(payload.data + NODE_ID_LEN);
+    loading->offset = message_get64(payload.data + LOADING_AT_OFFSET);
+    loading->bytes = message_get64(payload.data + LOADING_AT_BYTES);
     return message_get_id(payload.data, &loading->id);
 }
 

@@ -80,7 +80,8 @@ struct message_forgotten {
 /* A node is loading its files (loading_notice.c). */
 struct message_loading {
     struct node_id id;
-    uint64_t keys; /* so far */
+    uint64_t offset; /* its data has at least this replication offset */
+    uint64_t bytes;  /* that it has read so far */
 };
 
 /* A message, decoded or to be encoded. Pointers and views belong to someone else: after decoding,

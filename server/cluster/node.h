@@ -87,6 +87,8 @@ struct cluster_node {
     uint64_t
         granted_epoch; /* its last election that got this node's vote; 0: none since the start */
     uint64_t gossip_serial; /* the last message that had an entry about it */
+    uint64_t loaded_bytes;  /* the furthest that it has reported while loading its files */
+    int64_t loaded_time;    /* when it got that far; 0: never */
     struct refusals refusals;
     struct failure_report *reports; /* owned */
     size_t report_count, report_capacity;

@@ -326,7 +326,7 @@ static void receive_module(struct cluster *cluster, struct incoming *in)
 {
     struct message_loading loading;
     if (message_decode_loading(in->message, &loading))
-        health_note_loading(cluster, nodes_find(&cluster->nodes, &loading.id), loading.keys);
+        health_note_loading(cluster, &loading);
     else if (in->sender != NULL && in->sender != cluster->myself)
         slot_moves_received(cluster, in->sender, in->message);
 }

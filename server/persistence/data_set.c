@@ -324,12 +324,14 @@ static void data_set_note_origin(int64_t more, int64_t modified_ms)
 
 static atomic_bool stopped; /* see data_set_stop_reading */
 static _Atomic int64_t loading_since, loading_total, loading_done, loading_used_memory;
+static _Atomic int64_t loading_offset;
 
 static void data_set_begin_progress(int64_t total)
 {
     atomic_store(&loading_since, clock_unix_ms() / 1000);
     atomic_store(&loading_total, total);
     atomic_store(&loading_done, 0);
+    atomic_store(&loading_offset, 0);
     atomic_store(&loading_used_memory, 0);
 }
 
@@ -358,6 +360,7 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
     if (bytes_is(name, "used-mem") && number_parse(value, &number))
         atomic_store(&loading_used_memory, number);
     else if (bytes_is(name, "repl-offset") && number_parse(value, &number) && number >= 0) {
+        atomic_store(&loading_offset, number);
         last_file.offset = number;
         last_file.has_offset = true;
     } else if (bytes_is(name, "repl-id") && value.len == JOURNAL_ID_LEN) {
@@ -381,6 +384,11 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
 int64_t data_set_loaded_bytes(void)
 {
     return atomic_load(&loading_done);
+}
+
+int64_t data_set_loading_offset(void)
+{
+    return atomic_load(&loading_offset);
 }
 
 void data_set_append_progress(struct buffer *out)

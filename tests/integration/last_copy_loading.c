@@ -19,11 +19,11 @@ static void fill_and_save(struct cluster *cluster, struct node *node, int keys)
     node_expect(node, "OK", "SAVE");
 }
 
-/* Returns when the node has loaded a few keys. */
+/* Returns when the node has read the header of its file. */
 static void load_slowly(struct node *node)
 {
     node_spawn(node, "--key-load-delay 20000");
-    wait_until(20000, node_info(node, "db0") && atoi(node_info(node, "db0") + strlen("keys=")) > 5);
+    wait_until(20000, node_info_number(node, "loading_rdb_used_mem") > 0);
 }
 
 static void outlast_usual_wait(struct node *node)
@@ -80,6 +80,8 @@ Test(last_copy_loading, complete_primary_does_not_wait_for_a_loading_replica, LO
     struct cluster *cluster = cluster_start(1, 1, "");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     fill_and_save(cluster, replica, MANY_KEYS);
+    for (int i = 1; i < MANY_KEYS; i++) /* the newer file has fewer keys */
+        node_expect(primary, "1", "DEL {06S}%d", i);
     node_expect(primary, "OK", "SAVE");
     node_kill(replica);
     node_kill(primary);
@@ -107,19 +109,40 @@ Test(last_copy_loading, outdated_replica_waits_for_a_loading_sibling, CASE_TEST)
     finish_load_and_lead(sibling, outdated);
 }
 
-/* Its file has keys that were deleted later. */
-Test(last_copy_loading, current_replica_replaces_a_loading_primary, LONG_TEST)
+/* The file of the primary has keys that were deleted later. */
+Test(last_copy_loading, restarted_replica_replaces_a_primary_that_loads_an_older_file, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     fill_and_save(cluster, primary, MANY_KEYS);
     node_expect(primary, "OK", "FLUSHDB");
-    wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    fill_and_save(cluster, replica, 3);
+    node_kill(replica);
     node_kill(primary);
     load_slowly(primary);
-    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(30000, node_info(primary, "db0") != NULL);
+    node_restart(replica);
     wait_until(30000, node_has_role(replica, "master"));
     cr_expect_eq(node_info_number(primary, "loading"), 1);
     node_kill(primary);
+}
+
+/* Redis voters keep the primary flagged as failed for a while after it has returned. */
+Test(last_copy_loading, outdated_replica_first_copies_a_primary_with_a_newer_file, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(066, 3, 1,
+        "cluster-node-timeout 4000\ncluster-replica-validity-factor 0\nrepl-diskless-sync-delay "
+        "0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    fill_and_save(cluster, replica, 3);
+    fill_and_save(cluster, primary, MANY_KEYS);
+    node_kill(replica);
+    node_kill(primary);
+    node_add_config(primary, "repl-diskless-sync-delay 5\n");
+    load_slowly(primary);
+    node_restart(replica);
+    wait_until(30000, cluster_sees(replica, primary, "fail"));
+    node_expect(primary, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(30000, node_in_sync(replica, primary) || node_in_sync(primary, replica));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), MANY_KEYS);
 }

@@ -1,0 +1,50 @@
+/* How long a restarted primary waits for a replica that reports that it is loading. */
+#include "server/cluster/message.h"
+#include "tests/support/lone_node.h"
+
+#define PRIMARY "1111111111111111111111111111111111111111"
+#define REPLICA "2222222222222222222222222222222222222222"
+
+enum { START = 1000000, LOAD_S = 300 };
+
+/* Sends a notice per second in the name of the node, whose load starts over after `crash_s`
+ * seconds. Returns for how many seconds the primary waits. */
+static int count_wait(const char *id, int crash_s)
+{
+    struct cluster *cluster = lone_node_create(PRIMARY
+        " 127.0.0.1:7001@17001 myself,master - 0 0 1 connected 0-16383\n" REPLICA
+        " 127.0.0.1:7002@17002 slave " PRIMARY " 0 0 1 connected\n"
+        "vars currentEpoch 1 lastVoteEpoch 0\n",
+        2000, START);
+    uint64_t link = cluster_link_accepted(cluster, "127.0.0.1", "127.0.0.1", START);
+    struct message_loading loading = { .offset = 100 };
+    node_id_parse(bytes_of(id), &loading.id);
+    int seconds = 0;
+    for (; seconds < LOAD_S && !cluster_is_ok(cluster); seconds++) {
+        struct buffer message = { 0 };
+        loading.bytes = (uint64_t)(seconds % crash_s);
+        message_encode_loading(&loading, &message);
+        cluster_receive(cluster, link, message.data, message.len, START + 1000 * seconds);
+        cluster_tick(cluster, START + 1000 * seconds);
+        buffer_free(&message);
+    }
+    cluster_free(cluster);
+    return seconds;
+}
+
+Test(loading_notice, the_wait_lasts_while_the_load_progresses)
+{
+    cr_expect_eq(count_wait(REPLICA, LOAD_S), LOAD_S);
+}
+
+Test(loading_notice, a_load_that_keeps_crashing_is_awaited_for_a_minute)
+{
+    int seconds = count_wait(REPLICA, 10);
+    cr_expect(seconds > 60 && seconds < 80, "%d", seconds);
+}
+
+Test(loading_notice, only_another_node_of_the_shard_is_awaited)
+{
+    cr_expect_lt(count_wait(PRIMARY, LOAD_S), 10);
+    cr_expect_lt(count_wait("3333333333333333333333333333333333333333", LOAD_S), 10);
+}
