@@ -118,6 +118,9 @@ struct move_crossing {
     bool is_full_check;    /* the current check began with that set, and reads CLIENT LIST */
     char error[200];       /* why the current check is incomplete, and where; empty: it isn't */
     int error_at;
+    /* In the current check: the config epochs of source and target, and the highest that the target
+     * knows. 0: not known. */
+    uint64_t epochs[2], highest_epoch;
     unsigned incomplete; /* checks in a row */
     int64_t clear_at;    /* start of a check that found nothing; 0: never */
     int64_t since;       /* of the wait; 0: there is none */

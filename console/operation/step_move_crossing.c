@@ -24,6 +24,9 @@
  * for any other slotctl that moves slots of its nodes. Moves to a target that evicts keys also take
  * turns (step_move_room.c).
  *
+ * The same loss follows if the target takes a slot without outranking the source. So a step begins
+ * only when their epochs differ, and the target has heard of the source's, or of a higher one.
+ *
  * An open slot whose move was interrupted is no reason to wait. A target that hangs ends the move:
  * it may be running a MIGRATE of another program. */
 #include "common/text.h"
@@ -254,6 +257,16 @@ static void step_crossing_fail_diverted(struct operation *operation)
     step_crossing_fail(operation, operation->move->source, text);
 }
 
+static bool step_crossing_awaits_epoch(const struct operation *operation)
+{
+    const struct move_crossing *crossing = &operation->move->crossing;
+    const struct model_node *target = step_node_in_model(operation, operation->move->target);
+    uint64_t source = crossing->epochs[CROSSING_SOURCE];
+    return !crossing->entered && !step_current(operation)->left_behind && target != NULL &&
+           !model_node_is_slotd(target) && source != 0 && crossing->highest_epoch != 0 &&
+           (source > crossing->highest_epoch || source == crossing->epochs[CROSSING_TARGET]);
+}
+
 static void step_crossing_answered(struct operation *operation)
 {
     struct move_crossing *crossing = &operation->move->crossing;
@@ -269,6 +282,13 @@ static void step_crossing_answered(struct operation *operation)
     }
     if (crossing->error[0] == '\0')
         crossing->incomplete = 0;
+    if (crossing->found[0] == '\0' && step_crossing_awaits_epoch(operation)) {
+        text_print(crossing->found, sizeof crossing->found,
+            "%s and %s haven't settled their config epochs yet, so moved keys could be deleted",
+            step_node_name(operation, operation->move->source),
+            step_node_name(operation, operation->move->target));
+        crossing->seen++; /* the wait is as long as for a slot that stays open */
+    }
     if (crossing->found[0] != '\0')
         step_crossing_is_found(operation);
     else if (crossing->diverted >= 0)
@@ -533,6 +553,17 @@ static void step_crossing_find_diverted(struct operation *operation, const struc
     }
 }
 
+static void step_crossing_read_epochs(
+    struct move_crossing *crossing, enum crossing_end end, const struct model_view *view)
+{
+    if (model_view_own(view)->flags & NODE_REPLICA) /* it shows the epoch of its primary */
+        return;
+    crossing->epochs[end] = model_view_own(view)->config_epoch;
+    for (size_t i = 0; end == CROSSING_TARGET && i < view->line_count; i++)
+        if (view->lines[i].node->config_epoch > crossing->highest_epoch)
+            crossing->highest_epoch = view->lines[i].node->config_epoch;
+}
+
 static void step_crossing_on_nodes(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -554,6 +585,7 @@ static void step_crossing_on_nodes(
         }
         if (end == CROSSING_SOURCE)
             step_crossing_find_diverted(operation, &view);
+        step_crossing_read_epochs(crossing, end, &view);
         model_view_free(&view);
     }
     if (!crossing->target_hangs && (crossing->open[end] || !crossing->begun ||
@@ -581,6 +613,7 @@ static void step_crossing_look(struct operation *operation)
     move->crossing.must_yield = false;
     move->crossing.diverted = -1;
     move->crossing.seen = 0;
+    move->crossing.epochs[CROSSING_SOURCE] = move->crossing.highest_epoch = 0;
     move->crossing.asked_at = client_now();
     for (size_t i = 0; i < 2; i++)
         step_ask_on(operation, ends[i], STEP_NAMED_CONNECTION, STEP_TRIES,

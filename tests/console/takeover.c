@@ -880,3 +880,25 @@ Test(console_takeover, a_server_outside_the_cluster_confirms_no_move, LONG_TEST)
     cr_expect_eq(node_info_number(outsider, "total_connections_received"), connections,
         "slotctl would have sent its password");
 }
+
+/* The target would take the slot with the source's epoch, and could lose it again with its keys. */
+Test(console_takeover, a_move_waits_until_the_epochs_are_settled, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1); /* it can drop all bus messages */
+    struct cluster *cluster =
+        cluster_start(2, 0, "cluster-node-timeout 60000\nenable-debug-command yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard");
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    node_expect(target, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
+    node_expect(source, "BUMPED*", "CLUSTER BUMPEPOCH");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range 0 --move-method keys",
+                    node_port(source), node_port(target)));
+    wait_until(30000, has_text(output, "config epochs") || slotctl_has_ended(pid));
+    cr_assert_eq(node_integer(source, "DBSIZE"), 1, "%s", file_read(output, NULL));
+    node_expect(target, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    node_expect(source, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(target)); /* a message now */
+    wait_until(60000, slotctl_has_ended(pid));
+    node_expect(target, "v", "GET {06S}");
+}
