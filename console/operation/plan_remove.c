@@ -35,7 +35,12 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     char name[64];
     for (unsigned slot = 0; slot < SLOT_COUNT && model_node_is_lost(model->nodes[index]); slot++)
         if (open_slots_named_target(&model->slots[slot]) == index)
-            return open_slots_fail_lost_target(model, index, error);
+            return open_slots_target(model, slot) == MODEL_NOBODY
+                       ? open_slots_fail_lost_target(model, index, error)
+                       : error_set(error,
+                             "slots that were being moved to %s are still open. First run slotctl "
+                             "fix slots-open, which moves them to its successor",
+                             model_node_name(model, index, name, sizeof name));
     int primary = plan_primary_of(model, index); /* a replica has these keys, too */
     if (!model_node_is_lost(model->nodes[index]) || primary == MODEL_NOBODY ||
         !model_node_is_lost(model->nodes[primary]))
