@@ -274,6 +274,23 @@ static void findings_advise_on_script(struct finding *finding, const struct mode
     recovery_backup_advise_first(finding, model, index);
 }
 
+/* Puts a backup of the source before the advice for a lost primary that no replica can replace. */
+static void findings_advise_saving_source(
+    struct finding *finding, const struct model *model, int index)
+{
+    int source = recovery_find_failed_exporter(model, index);
+    char then[sizeof finding->advice];
+    if (source == MODEL_NOBODY)
+        return;
+    memcpy(then, finding->advice, sizeof then);
+    finding_advise(finding,
+        "an atomic migration from %s has failed. If %s was its target, first stop the clients of "
+        "the source, run SAVE there, and copy its RDB file: the target can still claim those "
+        "slots, "
+        "and the source then deletes its newer keys. Then %s",
+        finding_node_name(model, source).text, finding->name, then);
+}
+
 static void findings_find_not_served(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -309,6 +326,8 @@ static void findings_find_not_served(
             findings_advise_takeover(finding, model, i, &risk);
         else if (node->contact == MODEL_SCRIPT_RUNS)
             findings_advise_on_script(finding, model, i);
+        if (alone && !node->misplaced && !node->blocked)
+            findings_advise_saving_source(finding, model, i);
         if (!model_node_is_loading(node) && (node->misplaced || node->blocked))
             recovery_backup_advise_first(finding, model, i);
     }

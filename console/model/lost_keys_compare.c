@@ -217,15 +217,20 @@ static const struct model_last_seen *lost_keys_find_by_lineage(
     return NULL;
 }
 
-/* Whether another primary has continued the history that was seen, and has its slots. The node
- * was then replaced, and has returned with slots that it was receiving. */
-static bool lost_keys_has_successor(
-    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+/* Whether the node has restarted, and a much larger primary has continued its history and has its
+ * keys. It was then replaced, and has returned with only some slots that it was receiving. */
+static bool lost_keys_has_successor(const struct model *model, const struct model_node *node)
 {
-    int owner = seen->first_slot < SLOT_COUNT ? model->slots[seen->first_slot].owner : MODEL_NOBODY;
-    return owner != MODEL_NOBODY && model->nodes[owner] != node &&
-           lost_keys_shared_offset(seen, model->nodes[owner]) >= seen->offset &&
-           model->nodes[owner]->slot_count >= seen->slots;
+    const struct model_last_seen *seen = &node->last_seen;
+    if (seen->slots == 0 || seen->is_replica || strcmp(seen->run_id, node->run_id) == 0)
+        return false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other->slot_count > 2 * node->slot_count && 2 * other->figures.keys >= seen->keys &&
+            lost_keys_shared_offset(seen, other) >= MAX(seen->offset, 0))
+            return true;
+    }
+    return false;
 }
 
 /* The sighting of a shard whose slots have changed since; or NULL. Its key count says little now,
@@ -236,8 +241,7 @@ static const struct model_last_seen *lost_keys_find_before_move(
 {
     const struct model_last_seen *seen =
         primary->slot_count > 0 ? lost_keys_find_by_lineage(model, primary) : NULL;
-    if (seen == NULL || lost_keys_is_same_process(seen, primary) ||
-        lost_keys_has_successor(model, seen, primary))
+    if (seen == NULL || lost_keys_is_same_process(seen, primary))
         return NULL;
     double expected = (double)seen->keys * MIN(primary->slot_count, seen->slots) / seen->slots;
     bool has_loaded_nothing =
@@ -624,7 +628,8 @@ static struct lost_keys_fate lost_keys_decide(
 {
     struct lost_keys_fate all = { lost_keys_has_answered(node) ? LOST_KEYS_NONE
                                                                : LOST_KEYS_UNDECIDED };
-    if (all.result == LOST_KEYS_UNDECIDED || node->shard < 0)
+    if (all.result == LOST_KEYS_UNDECIDED || node->shard < 0 ||
+        lost_keys_has_successor(model, node))
         return all;
     struct lost_keys_sets sets = lost_keys_find_sets(model, node);
     struct lost_keys_fate refill = { LOST_KEYS_NONE };
@@ -767,41 +772,46 @@ static const char *lost_keys_describe_overwriting(const struct model_node *node)
                : ". Keys of that database may have overwritten those of another";
 }
 
-/* Whether another process that is still running was seen as the successor of this node. */
+/* Whether another process that is still running was seen as the successor of this node, and this
+ * node hasn't continued its history. */
 static bool lost_keys_was_seen_replaced(const struct model *model, const struct model_node *node)
 {
     for (size_t i = 0; node->last_seen.replid[0] != '\0' && i < model->node_count; i++) {
         const struct model_last_seen *seen = &model->nodes[i]->last_seen;
         if (seen->slots > 0 && !seen->is_replica &&
             strcmp(seen->replid2, node->last_seen.replid) == 0 &&
+            strcmp(seen->replid, node->figures.replid2) != 0 &&
             strcmp(seen->run_id, model->nodes[i]->run_id) == 0)
             return true;
     }
     return false;
 }
 
-/* Whether a replaced primary has returned, and has slots without having synchronized. Redis and
- * Valkey can do that with a claim that they saved just before a crash. Key counts don't show that
- * its values are outdated. */
-static bool lost_keys_has_reclaimed_slots(const struct model *model, const struct model_node *node)
-{
-    const struct model_last_seen *seen = &node->last_seen;
-    return !model_node_is_slotd(node) && node->slot_count > 0 && node->shard >= 0 &&
-           node->figures.replicated_bytes == 0 && seen->slots > 0 && !seen->is_replica &&
-           strcmp(seen->run_id, node->run_id) != 0 &&
-           (lost_keys_has_successor(model, seen, node) || lost_keys_was_seen_replaced(model, node));
-}
-
-static struct model_event lost_keys_describe_reclaim(const struct model *model, int index)
+/* Redis and Valkey can take slots at a restart, with a claim that they saved just before a crash.
+ * Key counts don't show that their values are outdated. Sets *loss if this primary has done so. */
+static bool lost_keys_find_stale_claim(
+    const struct model *model, int index, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
-    struct model_event loss = lost_keys_event(&node->id, model->merged_wall, false);
-    text_print(loss.text, sizeof loss.text,
-        "shard %s may have lost keys and writes: %s had been replaced, but owns %s after a "
-        "restart, and hasn't synchronized since that restart",
-        model->shards[node->shard].letter, finding_node_name(model, index).text,
-        format_slots(&node->slots).text);
-    return loss;
+    const struct model_last_seen *seen = &node->last_seen;
+    if (model_node_is_slotd(node) || node->slot_count == 0 || node->shard < 0 ||
+        node->figures.replicated_bytes != 0 || seen->slots == 0 || seen->is_replica ||
+        strcmp(seen->run_id, node->run_id) == 0 || lost_keys_has_same_slots(seen, node))
+        return false;
+    const char *shard = model->shards[node->shard].letter;
+    int source = recovery_find_failed_exporter(model, index);
+    *loss = lost_keys_event(&node->id, model->merged_wall, false);
+    if (lost_keys_has_successor(model, node) || lost_keys_was_seen_replaced(model, node))
+        text_print(loss->text, sizeof loss->text,
+            "shard %s may have lost keys and writes: %s had been replaced, but owns %s after a "
+            "restart, and hasn't synchronized since that restart",
+            shard, finding_node_name(model, index).text, format_slots(&node->slots).text);
+    else if (source != MODEL_NOBODY && node->slot_count > seen->slots)
+        text_print(loss->text, sizeof loss->text,
+            "shard %s may have lost writes: %s has more slots after a restart, and may have taken "
+            "them from %s, which served them after a failed atomic migration",
+            shard, finding_node_name(model, index).text, finding_node_name(model, source).text);
+    return loss->text[0] != '\0';
 }
 
 /* Whether a report about the same shard includes this loss. A console reports a loss a few seconds
@@ -838,10 +848,8 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
             lost_keys_describe_overwriting(node));
         return LOST_KEYS_LOST;
     }
-    if (fate.result == LOST_KEYS_NONE && lost_keys_has_reclaimed_slots(model, node)) {
-        *loss = lost_keys_describe_reclaim(model, index);
+    if (fate.result == LOST_KEYS_NONE && lost_keys_find_stale_claim(model, index, loss))
         return LOST_KEYS_LOST;
-    }
     if (fate.result != LOST_KEYS_LOST)
         return fate.result;
     char shard[16];

@@ -782,6 +782,17 @@ int recovery_find_successor(const struct model *model, int primary)
     return successor;
 }
 
+int recovery_find_failed_exporter(const struct model *model, int primary)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (i != primary && node->slot_count > 0 && finding_has_figures(node) &&
+            !model_node_is_slotd(node) && node->figures.export_failure[0] != '\0')
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
 bool recovery_has_candidate(const struct model *model, int primary)
 {
     const struct model_node *lost = model->nodes[primary];

@@ -90,6 +90,9 @@ int recovery_find_unread_replica(const struct model *model, const struct recover
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
+/* Another Redis or Valkey primary whose atomic migration has recently failed; MODEL_NOBODY: there is
+ * none. If this primary was its target, it can still claim the slots when it is restarted. */
+int recovery_find_failed_exporter(const struct model *model, int primary);
 /* How many keys the replica would delete in a takeover, because they are in slots that it knows
  * neither as its primary's nor as open; as last counted (key_count.h). */
 int64_t recovery_count_strays(const struct model *model, int replica);

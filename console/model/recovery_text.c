@@ -530,6 +530,13 @@ static struct finding_text recovery_describe_leftovers(
             text_print(text.text, sizeof text.text,
                 ", except for copies of some slots that may be outdated, such as on %s",
                 finding_node_name(model, i).text);
+        else if (i != primary &&
+                 (model->nodes[i]->hidden_keys > 0 ||
+                     model_node_count_strays(model->nodes[i], &model->nodes[primary]->slots) > 0))
+            text_print(text.text, sizeof text.text,
+                ", except perhaps for %s, which has keys in slots that it doesn't own. Don't "
+                "restart that node or discard those keys until you have run slotctl check again",
+                finding_node_name(model, i).text);
     return text;
 }
 

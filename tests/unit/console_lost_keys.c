@@ -416,8 +416,11 @@ Test(console_lost_keys, a_replaced_primary_that_returns_with_new_slots_is_named)
     struct model_node *node =
         come_back("run_id:b\r\nredis_version:8.6.2\r\n"
                   "rdb_last_load_keys_loaded:0\r\ntotal_net_repl_input_bytes:0");
+    fake_cluster_say(
+        model, 7002, "master_replid2:old\r\nsecond_repl_offset:101\r\ndb0:keys=5461,expires=0\r\n");
+    model->nodes[fake_cluster_find(model, 7002)]->slot_count = 2 * node->slot_count + 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it never lost these slots");
     node->last_seen.first_slot = 5461;
-    fake_cluster_say(model, 7002, "master_replid2:old\r\nsecond_repl_offset:101\r\n");
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect(strstr(loss.text, "7001 had been replaced, but owns slots 0-5460"), "%s", loss.text);
 }
@@ -429,13 +432,33 @@ Test(console_lost_keys, a_replaced_primary_that_takes_its_shard_back_without_a_s
         come_back(scratch_printf("run_id:b\r\nredis_version:7.0.15\r\n"
                                  "rdb_last_load_keys_loaded:5461\r\ndb0:keys=5461,expires=0\r\n"
                                  "total_net_repl_input_bytes:%d",
-            received));
+                      received))
+            ->last_seen.slots--;
         cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "an ordinary restart");
         fake_cluster_say(model, 7004, "run_id:a\r\nrole:slave\r\n");
-        model->nodes[fake_cluster_find(model, 7004)]->last_seen =
-            (struct model_last_seen){ .run_id = "a", .replid2 = "old", .slots = 5460 };
+        model->nodes[fake_cluster_find(model, 7004)]->last_seen = (struct model_last_seen){
+            .run_id = "a", .replid = "new", .replid2 = "old", .slots = 5460
+        };
         cr_expect_eq(compare(&loss), received ? LOST_KEYS_NONE : LOST_KEYS_LOST);
     }
+}
+
+Test(console_lost_keys, the_target_of_a_failed_atomic_migration_may_claim_its_slots_later)
+{
+    struct model_event loss;
+    struct model_node *target =
+        come_back("run_id:b\r\nvalkey_version:9.1.0\r\ntotal_net_repl_input_bytes:0\r\n"
+                  "rdb_last_load_keys_loaded:5461\r\ndb0:keys=5461,expires=0");
+    strcpy(model->nodes[fake_cluster_find(model, 7002)]->figures.export_failure, "timeout");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+    target->last_seen.slots--;
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect(strstr(loss.text, "may have taken them from 7002"), "%s", loss.text);
+    fake_cluster_say_keys(model, 7002, 16000, 5);
+    fake_cluster_kill(model, 7003);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect(strstr(advice, "If 7003 was its target, first stop"), "%s", advice);
+    cr_expect(strstr(advice, "except perhaps for 7002"), "%s", advice);
 }
 
 Test(console_lost_keys, between_two_runs_a_takeover_without_data_is_a_loss)
