@@ -148,6 +148,7 @@ static struct loading_progress main_get_progress(void)
 {
     return (struct loading_progress){ .is_done = atomic_load(&loaded),
         .bytes = data_set_loaded_bytes(),
+        .keys = data_set_count_keys(),
         .offset = data_set_loading_offset() };
 }
 

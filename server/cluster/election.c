@@ -32,7 +32,7 @@
  *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
- * It also waits for any node of the shard that is loading newer files.
+ * It also waits for its primary or a sibling that is loading newer files with more keys.
  *
  * The delay orders replicas only while the voters answer. If they are down, all replicas would soon
  * be asking, and the first request to arrive would win. So a replica doesn't ask while a sibling of

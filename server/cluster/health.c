@@ -15,7 +15,7 @@
  * be down, and Redis refuses for two node timeouts after an earlier failover. If it has started
  * without its data, it waits a whole node timeout for a replica whose process may be running: that
  * replica may only be stalled or cut off. And it waits for a node of its shard that is still
- * loading its files, unless its own are at least as new (loading_notice.c).
+ * loading its files, if that node has more data (loading_notice.c).
  *
  * While a replica is loading a snapshot that this node may lack, no other replica gets one: its
  * offset would not show that it has less. With several replicas, snapshots are also refused just
@@ -129,14 +129,6 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
-static bool health_is_primary_or_sibling(
-    const struct cluster *cluster, const struct cluster_node *node)
-{
-    const struct cluster_node *primary = cluster->myself->primary;
-    return primary != NULL && node != cluster->myself &&
-           (node == primary || node->primary == primary);
-}
-
 /* A load that starts over after each crash makes no progress either. */
 static bool health_load_progresses(struct cluster_node *node, uint64_t bytes, int64_t now)
 {
@@ -148,19 +140,31 @@ static bool health_load_progresses(struct cluster_node *node, uint64_t bytes, in
     return now - node->loaded_time < STALLED;
 }
 
+/* More keys alone may come from an older file. A higher offset alone may be due to PINGs, and
+ * wouldn't let a restarted replica take over (replication/lost_data.c). A replica doesn't wait for
+ * a former primary, whose offset may include writes that the shard has abandoned. */
+static bool health_should_await_load(const struct cluster *cluster, const struct cluster_node *node,
+    const struct message_loading *loading)
+{
+    struct cluster_replication own = cluster->host.replication(cluster->host.context);
+    size_t keys = cluster->host.count_all_keys(cluster->host.context);
+    bool has_more = keys == 0 || keys < loading->keys;
+    if (node_is_primary(cluster->myself))
+        return has_more && health_is_in_shard(cluster, node) &&
+               (own.is_empty || own.loaded_offset < loading->offset);
+    const struct cluster_node *primary = cluster->myself->primary;
+    bool is_sibling = loading->is_replica && ((primary != NULL && node->primary == primary) ||
+                                                 health_is_in_shard(cluster, node));
+    return has_more && (node == primary || is_sibling) && own.offset < loading->offset;
+}
+
 void health_note_loading(struct cluster *cluster, const struct message_loading *loading)
 {
     struct cluster_node *node = nodes_find(&cluster->nodes, &loading->id);
-    if (node == NULL ||
-        !(health_is_in_shard(cluster, node) || health_is_primary_or_sibling(cluster, node)))
+    if (node == NULL || !health_should_await_load(cluster, node, loading) ||
+        !health_load_progresses(node, loading->bytes, cluster->now))
         return;
-    struct cluster_replication own = cluster->host.replication(cluster->host.context);
-    bool is_primary = node_is_primary(cluster->myself);
-    bool is_newer = is_primary ? own.is_empty || own.loaded_offset < loading->offset
-                               : own.offset < loading->offset;
-    if (!is_newer || !health_load_progresses(node, loading->bytes, cluster->now))
-        return;
-    if (is_primary && cluster->health.starting) {
+    if (node_is_primary(cluster->myself) && cluster->health.starting) {
         if (!health_is_newer_node_loading(cluster))
             cluster_log(cluster, LOG_NOTICE,
                 "Waiting for node %s, which is loading its files and may have newer data. To "

@@ -1,7 +1,7 @@
 /* A node joins the cluster bus only after it has loaded its files, which can take minutes. When a
  * whole shard restarts, the node with the least data is therefore the first to be ready. To keep
- * that node from serving the slots, a loading node reports the replication offset of its file to the
- * members of its shard in nodes.conf. Those with older data wait for it (health.c, election.c).
+ * that node from serving the slots, a loading node reports its replication offset and key count to the
+ * members of its shard in nodes.conf. Those with less data wait for it (health.c, election.c).
  *
  * A notice must not count as a sign of life, or a loading primary would not be replaced. So it has
  * a connection of its own, and its header names no member. Other servers ignore such messages. */
@@ -51,7 +51,7 @@ static void loading_notice_on_lost(void *arg, uint64_t link)
 static void loading_notice_send(struct loading_progress progress)
 {
     struct message_loading loading = { notice.id, (uint64_t)progress.offset,
-        (uint64_t)progress.bytes };
+        (uint64_t)progress.bytes, progress.keys, notice.is_replica };
     int64_t now = clock_monotonic_ms();
     struct buffer message = { 0 };
     message_encode_loading(&loading, &message);
@@ -82,6 +82,7 @@ static size_t loading_notice_primary_of(const struct cluster_view *view, size_t 
     return view->nodes[node].primary != CLUSTER_NO_NODE ? view->nodes[node].primary : node;
 }
 
+/* A node that has missed a failover is recognized by its shard ID. */
 static void loading_notice_read_shard(void)
 {
     const struct cluster_view *view = current_view_hold();
@@ -90,7 +91,9 @@ static void loading_notice_read_shard(void)
     notice.is_replica = primary != view->myself;
     notice.recipients = memory_alloc_zeroed(view->node_count, sizeof *notice.recipients);
     for (size_t i = 0; i < view->node_count; i++)
-        if (i != view->myself && loading_notice_primary_of(view, i) == primary)
+        if (i != view->myself &&
+            (loading_notice_primary_of(view, i) == primary ||
+                node_id_equal(&view->nodes[i].shard_id, &view->nodes[view->myself].shard_id)))
             notice.recipients[notice.count++].address = view->nodes[i].address;
     current_view_release(view);
 }

@@ -10,6 +10,7 @@ struct event_base;
 struct loading_progress {
     bool is_done;
     int64_t bytes;  /* read so far */
+    uint64_t keys;  /* loaded so far */
     int64_t offset; /* the data has at least this replication offset */
 };
 

@@ -52,7 +52,9 @@ enum update_offset {
 enum loading_offset {
     LOADING_AT_OFFSET = NODE_ID_LEN,
     LOADING_AT_BYTES = LOADING_AT_OFFSET + 8,
-    LOADING_SIZE = LOADING_AT_BYTES + 8,
+    LOADING_AT_KEYS = LOADING_AT_BYTES + 8,
+    LOADING_AT_ROLE = LOADING_AT_KEYS + 8,
+    LOADING_SIZE = LOADING_AT_ROLE + 1,
 };
 
 enum extension_type {
@@ -564,6 +566,8 @@ void message_encode_loading(const struct message_loading *loading, struct buffer
     memcpy(payload, loading->id.text, NODE_ID_LEN);
     message_put64(payload + LOADING_AT_OFFSET, loading->offset);
     message_put64(payload + LOADING_AT_BYTES, loading->bytes);
+    message_put64(payload + LOADING_AT_KEYS, loading->keys);
+    payload[LOADING_AT_ROLE] = loading->is_replica;
     struct message message = { .type = MESSAGE_MODULE,
         .message_flags = MESSAGE_LOADING,
         .slots = &no_slots,
@@ -579,6 +583,8 @@ bool message_decode_loading(const struct message *message, struct message_loadin
         return false;
     loading->offset = message_get64(payload.data + LOADING_AT_OFFSET);
     loading->bytes = message_get64(payload.data + LOADING_AT_BYTES);
+    loading->keys = message_get64(payload.data + LOADING_AT_KEYS);
+    loading->is_replica = payload.data[LOADING_AT_ROLE] != 0;
     return message_get_id(payload.data, &loading->id);
 }
 

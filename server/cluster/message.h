@@ -82,6 +82,8 @@ struct message_loading {
     struct node_id id;
     uint64_t offset; /* its data has at least this replication offset */
     uint64_t bytes;  /* that it has read so far */
+    uint64_t keys;   /* that it has loaded so far */
+    bool is_replica; /* according to its own nodes.conf */
 };
 
 /* A message, decoded or to be encoded. Pointers and views belong to someone else: after decoding,

@@ -7,8 +7,8 @@
 TestSuite(last_copy_loading, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
 
 enum {
-    MANY_KEYS = 5000, /* enough that a slow load outlasts the test */
-    USUAL_WAIT_S = 5, /* longer than a node waits for one that is down */
+    MANY_KEYS = 10000, /* enough that a slow load outlasts the test */
+    USUAL_WAIT_S = 5,  /* longer than a node waits for one that is down */
 };
 
 static void fill_and_save(struct cluster *cluster, struct node *node, int keys)
@@ -19,11 +19,11 @@ static void fill_and_save(struct cluster *cluster, struct node *node, int keys)
     node_expect(node, "OK", "SAVE");
 }
 
-/* Returns when the node has read the header of its file. */
+/* Returns when the node has loaded its first batch of keys. */
 static void load_slowly(struct node *node)
 {
     node_spawn(node, "--key-load-delay 20000");
-    wait_until(20000, node_info_number(node, "loading_rdb_used_mem") > 0);
+    wait_until(20000, node_info(node, "db0") != NULL);
 }
 
 static void outlast_usual_wait(struct node *node)
@@ -80,9 +80,8 @@ Test(last_copy_loading, complete_primary_does_not_wait_for_a_loading_replica, LO
     struct cluster *cluster = cluster_start(1, 1, "");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     fill_and_save(cluster, replica, MANY_KEYS);
-    for (int i = 1; i < MANY_KEYS; i++) /* the newer file has fewer keys */
-        node_expect(primary, "1", "DEL {06S}%d", i);
-    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "OK", "FLUSHDB");
+    fill_and_save(cluster, primary, 3); /* the newer file has fewer keys */
     node_kill(replica);
     node_kill(primary);
     load_slowly(replica);
@@ -120,7 +119,6 @@ Test(last_copy_loading, restarted_replica_replaces_a_primary_that_loads_an_older
     node_kill(replica);
     node_kill(primary);
     load_slowly(primary);
-    wait_until(30000, node_info(primary, "db0") != NULL);
     node_restart(replica);
     wait_until(30000, node_has_role(replica, "master"));
     cr_expect_eq(node_info_number(primary, "loading"), 1);
@@ -145,4 +143,24 @@ Test(last_copy_loading, outdated_replica_first_copies_a_primary_with_a_newer_fil
     node_expect(primary, "OK", "CONFIG SET key-load-delay 0");
     wait_until(30000, node_in_sync(replica, primary) || node_in_sync(primary, replica));
     cr_expect_eq(node_integer(replica, "DBSIZE"), MANY_KEYS);
+}
+
+Test(last_copy_loading, former_primary_waits_for_its_loading_successor, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *former = cluster->nodes[0], *successor = cluster->nodes[3];
+    fill_and_save(cluster, successor, 3);
+    node_expect(former, "OK", "SAVE");
+    node_kill(former);
+    wait_until(30000, node_has_role(successor, "master") && cluster_agrees_on_owners(cluster) &&
+                          strcmp(node_text(successor, "SET {06S}0 v"), "OK") == 0);
+    cluster_fill(cluster, "{06S}", MANY_KEYS);
+    node_expect(successor, "OK", "SAVE");
+    node_kill(successor);
+    load_slowly(successor);
+    node_restart(former);
+    wait_until(30000,
+        node_log_has(former, "starting with newer data") || node_log_has(former, "election won"));
+    cr_expect(node_has_role(former, "slave"));
+    node_kill(successor);
 }
