@@ -254,6 +254,8 @@ void model_build_jobs(struct model_figures *figures, struct bytes text)
     struct bytes value;
     figures->exporting_slots = reply_field_number(text, "cluster_slots_exporting", 0);
     figures->export_failure[0] = '\0';
+    figures->export_failed_slot =
+        (unsigned)reply_field_number(text, "export_failed_slot", 0) % SLOT_COUNT;
     if (reply_field(text, "cluster_slot_export_failure", &value))
         text_print(figures->export_failure, sizeof figures->export_failure, "%.*s", (int)value.len,
             value.data);

@@ -217,12 +217,20 @@ static const struct model_last_seen *lost_keys_find_by_lineage(
     return NULL;
 }
 
-/* Whether the node has restarted, and a much larger primary has continued its history and has its
+/* Whether a Redis or Valkey primary has restarted since it was seen, and hasn't synchronized. */
+static bool lost_keys_is_unsynced_peer(const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    return !model_node_is_slotd(node) && !node->replica && node->figures.replicated_bytes == 0 &&
+           seen->slots > 0 && !seen->is_replica && strcmp(seen->run_id, node->run_id) != 0;
+}
+
+/* Whether it is such a node, and a much larger primary has continued its history and has its
  * keys. It was then replaced, and has returned with only some slots that it was receiving. */
 static bool lost_keys_has_successor(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    if (seen->slots == 0 || seen->is_replica || strcmp(seen->run_id, node->run_id) == 0)
+    if (!lost_keys_is_unsynced_peer(node))
         return false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
@@ -794,9 +802,8 @@ static bool lost_keys_find_stale_claim(
 {
     const struct model_node *node = model->nodes[index];
     const struct model_last_seen *seen = &node->last_seen;
-    if (model_node_is_slotd(node) || node->slot_count == 0 || node->shard < 0 ||
-        node->figures.replicated_bytes != 0 || seen->slots == 0 || seen->is_replica ||
-        strcmp(seen->run_id, node->run_id) == 0 || lost_keys_has_same_slots(seen, node))
+    if (!lost_keys_is_unsynced_peer(node) || node->slot_count == 0 || node->shard < 0 ||
+        lost_keys_has_same_slots(seen, node))
         return false;
     const char *shard = model->shards[node->shard].letter;
     int source = recovery_find_failed_exporter(model, index);
@@ -806,10 +813,12 @@ static bool lost_keys_find_stale_claim(
             "shard %s may have lost keys and writes: %s had been replaced, but owns %s after a "
             "restart, and hasn't synchronized since that restart",
             shard, finding_node_name(model, index).text, format_slots(&node->slots).text);
-    else if (source != MODEL_NOBODY && node->slot_count > seen->slots)
+    else if (source != MODEL_NOBODY &&
+             slot_set_has(&node->slots, model->nodes[source]->figures.export_failed_slot))
         text_print(loss->text, sizeof loss->text,
-            "shard %s may have lost writes: %s has more slots after a restart, and may have taken "
-            "them from %s, which served them after a failed atomic migration",
+            "shard %s may have lost writes: %s has restarted with the slots of a failed atomic "
+            "migration, and may have taken "
+            "them from %s, which had continued to serve them",
             shard, finding_node_name(model, index).text, finding_node_name(model, source).text);
     return loss->text[0] != '\0';
 }

@@ -76,7 +76,9 @@ static void migration_job_write_failure(const struct migration_job *job, struct 
         job->runs ? "the import is retried until CLUSTER MIGRATION CANCEL. " : "");
     for (size_t i = 0; i < job->message.len && !strchr("\r\n", job->message.data[i]); i++)
         buffer_append_char(out, job->message.data[i]);
-    buffer_append_text(out, "\r\n");
+    unsigned first = 0, last;
+    slot_set_next_range(&job->slots, &first, &last);
+    buffer_printf(out, "\r\nexport_failed_slot:%u\r\n", first);
 }
 
 /* The source of Redis may know nothing of an import that fails again and again. */

@@ -30,7 +30,7 @@ struct migration_job {
 /* Reads one element of the list. */
 void migration_job_read(const redisReply *map, struct migration_job *job);
 
-/* Appends the lines that slotd's INFO has about such a list, for model_build_jobs. now_ms: the
+/* Appends a summary of such a list, in the format of slotd's INFO, for model_build_jobs. now_ms: the
  * node's clock. */
 void migration_job_summarize(const redisReply *list, int64_t now_ms, struct buffer *out);
 

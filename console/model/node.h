@@ -138,6 +138,7 @@ struct model_figures {
      * buffers (Valkey), and why the last one failed, if that was recent. */
     int64_t exporting_slots, export_memory;
     char export_failure[160];
+    unsigned export_failed_slot; /* the first slot of that migration; slotd doesn't report it */
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
     bool json_used;         /* slotd: it has stored JSON documents since it started */

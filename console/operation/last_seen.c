@@ -152,7 +152,9 @@ static bool last_seen_keep_lost_node(
 {
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
-    bool has_other_slots = node->slot_count > 0 && !lost_keys_has_same_slots(seen, node);
+    /* If other nodes reach it, its slots may be those that a new process has claimed. */
+    bool has_other_slots = node->slot_count > 0 && node->health != MODEL_HIDDEN &&
+                           !lost_keys_has_same_slots(seen, node);
     if (!model_node_is_lost(node) || node->figures_at == 0 || seen->wall == 0 ||
         figures->keys < 0 || strcmp(seen->run_id, node->run_id) != 0 ||
         strcmp(seen->replid, figures->replid) != 0 ||

@@ -452,6 +452,9 @@ Test(console_lost_keys, the_target_of_a_failed_atomic_migration_may_claim_its_sl
     strcpy(model->nodes[fake_cluster_find(model, 7002)]->figures.export_failure, "timeout");
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
     target->last_seen.slots--;
+    model->nodes[fake_cluster_find(model, 7002)]->figures.export_failed_slot = 5461;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it has only the slots of earlier batches");
+    model->nodes[fake_cluster_find(model, 7002)]->figures.export_failed_slot = 5460;
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect(strstr(loss.text, "may have taken them from 7002"), "%s", loss.text);
     fake_cluster_say_keys(model, 7002, 16000, 5);
