@@ -11,21 +11,6 @@
 
 enum { CHECK_HOT_KEYS, CHECK_QUIET, CHECK_DISMISS };
 
-static void check_print_finding(const struct cli *cli, const struct finding *finding)
-{
-    static const char *const colors[] = {
-        [FINDING_NOTE] = "",
-        [FINDING_WARNING] = "\033[33m",
-        [FINDING_PROBLEM] = "\033[31m",
-    };
-    const char *color = cli->color ? colors[finding->severity] : "";
-    cli_print(cli, "%s%s%s%s: %s\n", finding->cause != NULL ? "    causes: " : "", color,
-        findings_severity_text(finding->severity), color[0] != '\0' ? "\033[0m" : "",
-        finding->text);
-    if (finding->advice[0] != '\0' && finding->cause == NULL)
-        cli_print(cli, "    repair: %s\n", finding->advice);
-}
-
 /* --quiet hides neither what --hot-keys has found nor the fact that MONITOR has run. */
 static bool check_has_load_to_report(const struct model *model)
 {
@@ -95,7 +80,7 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
     const struct findings *findings = &model->findings;
     const char *verdict = model_level_text(model->verdict.level);
     for (size_t i = 0; i < findings->count; i++)
-        check_print_finding(cli, findings->items[i]);
+        cli_findings_print(cli, findings->items[i]);
     cli_print(cli, "%s  %zu node%s, %s: %u problem%s, %u warning%s\n", verdict, model->node_count,
         model->node_count == 1 ? "" : "s", check_describe_slots(model).text, findings->problems,
         findings->problems == 1 ? "" : "s", findings->warnings, findings->warnings == 1 ? "" : "s");

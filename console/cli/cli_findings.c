@@ -168,3 +168,33 @@ int cli_findings_exit(struct cli *cli, bool quiet)
     cli->lines |= quiet && code == CLI_DONE; /* no document either */
     return code;
 }
+
+void cli_findings_print(const struct cli *cli, const struct finding *finding)
+{
+    static const char *const colors[] = {
+        [FINDING_NOTE] = "",
+        [FINDING_WARNING] = "\033[33m",
+        [FINDING_PROBLEM] = "\033[31m",
+    };
+    const char *color = cli->color ? colors[finding->severity] : "";
+    cli_print(cli, "%s%s%s%s: %s\n", finding->cause != NULL ? "    causes: " : "", color,
+        findings_severity_text(finding->severity), color[0] != '\0' ? "\033[0m" : "",
+        finding->text);
+    if (finding->advice[0] != '\0' && finding->cause == NULL)
+        cli_print(cli, "    repair: %s\n", finding->advice);
+}
+
+void cli_findings_explain_outage(struct cli *cli)
+{
+    bool is_down = false;
+    for (size_t i = 0; i < cli->model->node_count; i++)
+        is_down |= cli->model->nodes[i]->slot_count > 0 && model_node_is_lost(cli->model->nodes[i]);
+    if (!is_down || cli->options.json || cli_find_all(cli, false, true) == NULL)
+        return;
+    cli_findings_confirm(cli);
+    const struct findings *findings = &cli->model->findings;
+    if (findings->count > 0)
+        cli_print(cli, "slotctl check reports:\n");
+    for (size_t i = 0; i < findings->count; i++)
+        cli_findings_print(cli, findings->items[i]);
+}

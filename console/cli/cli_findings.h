@@ -21,4 +21,11 @@ void cli_findings_confirm(struct cli *cli);
  * the command must return. */
 int cli_findings_exit(struct cli *cli, bool quiet);
 
+/* Prints a finding with its advice, as `check` does. */
+void cli_findings_print(const struct cli *cli, const struct finding *finding);
+/* For a command that has refused to restart or reset a node. If a primary is down, prints the
+ * findings, which say what each node still has, and how to recover it. Polls the nodes again, which
+ * invalidates indexes into the model. Does nothing with --json. */
+void cli_findings_explain_outage(struct cli *cli);
+
 #endif

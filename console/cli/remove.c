@@ -1,4 +1,5 @@
 /* remove: takes a node out of the cluster. */
+#include "console/cli/cli_findings.h"
 #include "console/cli/cli_plan.h"
 
 enum { REMOVE_ACCEPT_LOSS };
@@ -10,10 +11,10 @@ static int remove_run(struct cli *cli, const struct cli_arguments *arguments)
     int node, code = cli_read_node(cli, arguments, &node);
     if (code != CLI_DONE)
         return code;
-    if (!plan_remove(
-            cli->model, node, arguments->values[REMOVE_ACCEPT_LOSS] != NULL, &plan, &error))
-        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-    return cli_plan_run(cli, &plan);
+    if (plan_remove(cli->model, node, arguments->values[REMOVE_ACCEPT_LOSS] != NULL, &plan, &error))
+        return cli_plan_run(cli, &plan);
+    cli_findings_explain_outage(cli);
+    return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 const struct cli_command remove_command = {

@@ -5,6 +5,7 @@
  * The new node may also be the old one itself, which has come back without its nodes.conf. */
 #include "console/cli/add.h"
 #include "console/cli/cli_count.h"
+#include "console/cli/cli_findings.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
@@ -491,6 +492,8 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
     struct address changed[] = { replacement.address, node->address };
     code = returns ? replace_announce_return(&replacement, old_name, new_name)
                    : replace_check(&replacement);
+    if (code == CLI_PROBLEM)
+        cli_findings_explain_outage(cli);
     if (code != CLI_DONE)
         return code;
     if (replacement.is_idle)

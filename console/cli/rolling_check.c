@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/cli/cli_count.h"
+#include "console/cli/cli_findings.h"
 #include "console/cli/rolling_sync.h"
 #include "console/cli/rolling_to.h"
 #include "console/client/client.h"
@@ -282,6 +283,7 @@ int rolling_check_all_answer(struct cli *cli)
         "%s %s\nrolling needs all nodes: recover it as slotctl check advises%.*s", name, state.text,
         (int)removal.len, removal.data);
     buffer_free(&removal);
+    cli_findings_explain_outage(cli);
     return code;
 }
 

@@ -208,21 +208,28 @@ static bool has_settled(const struct shard *shard)
            node_info_is(shard->primary, "master_link_status", "up");
 }
 
-/* These would restart or reset a node that may have the last copy. */
+/* These would restart or reset a node that may have the last copy. They give the advice of `check`
+ * instead, with the number of keys that each replica has. */
 static void expect_maintenance_to_be_refused(void)
 {
     int port = node_port(shards[0].replica);
     struct node *spare = cluster_add_node(cluster, NULL);
     const char *lines[] = { "rolling false",
         scratch_printf("replace %d %s", port, node_address(spare)),
-        scratch_printf("replace %d %s", node_port(shards[0].primary), node_address(spare)) };
+        scratch_printf("replace %d %s", node_port(shards[0].primary), node_address(spare)),
+        scratch_printf("remove %d", port) };
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         cr_expect_eq(
             slotctl("-p %d --dry-run %s", port, lines[i]), 1, "%s: %s", lines[i], slotctl_output);
-        bool names_cause = false;
-        for (const struct shard *shard = shards; shard < shards + SHARDS; shard++)
-            names_cause |= shard->is_down && slotctl_printed(node_port_text(shard->primary));
-        cr_expect(names_cause, "%s: %s", lines[i], slotctl_output);
+        for (const struct shard *shard = shards; shard < shards + SHARDS && shard->is_down;
+             shard++) {
+            const char *has = scratch_printf("%d has %d ", node_port(shard->replica),
+                (int)node_integer(shard->replica, "DBSIZE"));
+            cr_expect(
+                slotctl_printed(scratch_printf("start %d again", node_port(shard->primary))) &&
+                    slotctl_printed(has),
+                "%s: no \"%s\" in %s", lines[i], has, slotctl_output);
+        }
     }
     node_kill(spare);
 }
