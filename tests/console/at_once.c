@@ -239,7 +239,7 @@ Test(console_at_once, a_move_knows_of_a_replica_that_has_joined_since_its_plan, 
 }
 
 /* The other move begins after the first check, while this one waits for the target's replica. */
-Test(console_at_once, a_move_closes_its_first_slot_if_another_has_begun_meanwhile, LONG_TEST)
+static void expect_first_slot_to_be_closed(bool source_receives)
 {
     struct cluster *cluster = cluster_start_mixed(
         017, 2, 1, "%s", "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
@@ -252,15 +252,29 @@ Test(console_at_once, a_move_closes_its_first_slot_if_another_has_begun_meanwhil
     pid_t pid =
         slotctl_start(output, scratch_printf("-p %d reshard --to %d --range 0 --yes", port, port));
     wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting until a"));
-    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    struct node *busy = source_receives ? source : target;
+    node_expect(busy, "OK", "CLIENT SETNAME slotctl:elsewhere:1:%s",
+        source_receives ? "receives" : "9000-9099");
     node_expect(replica, "OK", "CLIENT UNPAUSE");
-    wait_until(20000, strstr(file_read(output, NULL), "another program is moving slots to"));
+    const char *reason = scratch_printf(
+        "another program is moving slots %s %d", source_receives ? "to" : "from", node_port(busy));
+    wait_until(20000, strstr(file_read(output, NULL), reason));
     cr_expect_eq(node_calls(target, "cluster|setslot"), 2, "IMPORTING and STABLE");
     cr_expect_null(strchr(node_text(target, "CLUSTER NODES"), '['));
     cr_expect_null(strchr(node_text(source, "CLUSTER NODES"), '['));
-    node_expect(source, "OK", "CLIENT SETNAME finished");
+    node_expect(busy, "OK", "CLIENT SETNAME finished");
     waitpid(pid, &status, 0);
     cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+}
+
+Test(console_at_once, a_move_closes_its_first_slot_if_its_source_has_begun_to_receive, LONG_TEST)
+{
+    expect_first_slot_to_be_closed(true);
+}
+
+Test(console_at_once, a_move_closes_its_first_slot_if_its_target_has_begun_to_give, LONG_TEST)
+{
+    expect_first_slot_to_be_closed(false);
 }
 
 Test(console_at_once, a_node_is_not_removed_and_given_slots_at_the_same_time, CASE_TEST)

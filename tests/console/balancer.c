@@ -15,6 +15,10 @@ static struct sockaddr_in loopback(int port)
     return (struct sockaddr_in){ AF_INET, htons((uint16_t)port), { htonl(INADDR_LOOPBACK) } };
 }
 
+/* In an RDB file that passes through, the string with this name gets another type. */
+static const char retyped[] = "\0\7retyped";
+enum { UNKNOWN_TYPE = 99 };
+
 static _Noreturn void forward(int client, int port)
 {
     struct sockaddr_in to = loopback(port);
@@ -24,6 +28,9 @@ static _Noreturn void forward(int client, int port)
         char bytes[16384];
         int from = ends[1].revents != 0;
         ssize_t len = read(ends[from].fd, bytes, sizeof bytes);
+        char *type = len > 0 ? memmem(bytes, (size_t)len, retyped, sizeof retyped - 1) : NULL;
+        if (type != NULL)
+            *type = UNKNOWN_TYPE;
         is_open = len > 0 && write(ends[!from].fd, bytes, (size_t)len) == len;
     }
     _exit(0);
@@ -60,6 +67,21 @@ Test(balancer, a_backup_has_each_shard, VARIANT_TEST)
     cr_expect_eq(
         slotctl("-p %d --yes restore %s", port, scratch_path("b")), 0, "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 100), 0);
+}
+
+Test(balancer, a_backup_copies_a_type_of_a_future_server, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("repl-diskless-sync-delay 0\nrdbchecksum no\n");
+    node_expect(node, "OK", "SET retyped value");
+    int port = start_balancer(node, node);
+    node_expect(node, "OK", "CONFIG SET cluster-announce-port %d", port);
+    cr_assert_eq(slotctl("-p %d backup %s", port, scratch_path("b")), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("doesn't know (99). They were copied unchanged"), "%s", slotctl_output);
+    cr_expect_eq(
+        shell_run(SLOTCTL_LIMIT_MS, NULL, "grep -qaP '\\x%x\\x07retyped\\x05value' %s/*.rdb",
+            UNKNOWN_TYPE, scratch_path("b")),
+        0);
 }
 
 Test(balancer, only_the_named_node_is_removed, VARIANT_TEST)

@@ -63,6 +63,7 @@ static void slots_go_to_the_node_with_their_keys(void)
     cr_expect_eq(slotctl("-p %d fix --yes --accept-loss %u", node_port(owner), empty), 0, "%s",
         slotctl_output);
     cr_expect(slotctl_printed("no keys were found for 1 of the slots"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("is repaired"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_fix, slots_go_to_the_node_with_their_keys, VARIANT_TEST)

@@ -153,7 +153,8 @@ Test(persistence, aof_with_converted_line_ends_is_refused)
     char *path = aof_file(node);
     cr_assert_eq(shell_run(10000, NULL, "sed -i 's/\\r$//' '%s'", path), 0);
     long size = file_size(path);
-    cr_expect(strstr(node_expect_refusal(node, NULL), "offset 0"), "%s", node_log(node));
+    const char *log = node_expect_refusal(node, NULL);
+    cr_expect(strstr(log, "offset 0") && strstr(log, "Use the original file"), "%s", log);
     cr_expect_eq(file_size(path), size, "the file was changed");
 }
 
