@@ -71,6 +71,7 @@ enum {
     TARGET_DELAY = 300,                            /* for the target of a slot migration */
     TARGET_DELAY_MANUAL = VOTE_EXCLUSIVE_MS - 200, /* later, a sibling could get the votes, too */
     REQUEST_AGAIN = 500,
+    UNANSWERED = 200,   /* a better sibling that hears of the FAIL then still starts first */
     ASKING = 1200,      /* since a sibling's last request; less than NEXT_REQUEST in health.c */
     LATE_VOTES = 3000,  /* Valkey doesn't vote for two seconds after its start */
     IN_VAIN = 1000,     /* after two requests there should be enough votes */
@@ -133,6 +134,9 @@ static bool election_is_surely_first(
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         bool may_be_back = node->offset_time == 0 && replication->primary_lost_data;
+        if (may_be_back && node != myself && node_is_primary(node) && node->slot_count == 0 &&
+            node_id_equal(&node->shard_id, &myself->shard_id))
+            return false; /* a former primary, which may be loading its files */
         if (!election_is_sibling(cluster, node) ||
             (node_has(node, NODE_FAIL | NODE_PFAIL) && !may_be_back))
             continue;
@@ -422,6 +426,25 @@ static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t 
     }
 }
 
+/* A sibling that has started after the FAIL would notice it only after a node timeout, long after
+ * this node's turn. It is told once per connection, because this node may be the only one that still
+ * can't reach the primary. The flag may also be from nodes.conf, so a PING must have gone unanswered. */
+static void election_repeat_fail(struct cluster *cluster, uint64_t offset)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    if (!node_is_failed(primary) || primary->ping_sent == 0 ||
+        cluster->now - primary->ping_sent < UNANSWERED)
+        return;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node->offset > offset && link_is_up(node) && !node->link->has_repeated_fail &&
+            node->link->created >= primary->fail_time && election_is_sibling(cluster, node)) {
+            node->link->has_repeated_fail = true;
+            outgoing_fail(cluster, primary, node);
+        }
+    }
+}
+
 /* A replica that is loading a snapshot can't ask a restarted primary whether it has lost its data.
  * The primary decides that from the offset. */
 static void election_await_snapshot(
@@ -575,6 +598,7 @@ void election_check(struct cluster *cluster)
         election_log_reason(cluster, "This replica can't save its cluster configuration file.");
         return;
     }
+    election_repeat_fail(cluster, replication.offset);
     bool yields = election_yields(cluster, &replication);
     bool awaits_load = election_awaits_loading_node(cluster, &replication);
     election->requested &= !yields && !awaits_load; /* votes in flight don't count any more */

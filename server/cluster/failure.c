@@ -61,7 +61,7 @@ static void failure_fail_if_majority(struct cluster *cluster, struct cluster_nod
     cluster_log(
         cluster, LOG_NOTICE, "Marking node %s as failing (quorum reached).", node_label(node).text);
     failure_set_fail(cluster, node);
-    outgoing_fail(cluster, node);
+    outgoing_fail(cluster, node, NULL);
 }
 
 void failure_suspect(struct cluster *cluster, struct cluster_node *node)
@@ -84,10 +84,12 @@ static int64_t failure_get_silence(const struct cluster *cluster, const struct c
 
 void failure_excuse_silence(struct cluster *cluster)
 {
-    int64_t since = cluster->now - cluster->tick_time;
+    int64_t last_tick = cluster->tick_time;
     cluster->tick_time = cluster->now;
-    if (since <= cluster->config.node_timeout / 2 + CLUSTER_TICK)
+    if (cluster->now - last_tick <= cluster->config.node_timeout / 2 + CLUSTER_TICK)
         return;
+    if (last_tick != 0)
+        health_excuse_standstill(cluster, last_tick);
     for (size_t i = 0; i < cluster->nodes.count; i++)
         cluster->nodes.items[i]->data_received = cluster->now;
 }

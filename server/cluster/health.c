@@ -28,6 +28,8 @@
 
 #include "server/cluster/cluster_state.h"
 
+#include <sys/param.h>
+
 enum { DELAY = 500, REPLICA_DELAY = 2000 /* in addition */ }; /* ms */
 /* The longest time between two messages of a candidate or a loading node. */
 enum { NEXT_REQUEST = 1500 }; /* ms */
@@ -129,55 +131,102 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
                (primary->slot_count == 0 && node_id_equal(&primary->shard_id, &myself->shard_id)));
 }
 
-/* A load that starts over after each crash makes no progress either. */
-static bool health_load_progresses(struct cluster_node *node, uint64_t bytes, int64_t now)
-{
-    enum { STALLED = 60 * 1000 }; /* ms */
-    if (bytes > node->loaded_bytes || node->loaded_time <= node->offset_time) {
-        node->loaded_bytes = bytes;
-        node->loaded_time = now;
-    }
-    return now - node->loaded_time < STALLED;
-}
-
 /* More keys alone may come from an older file. A higher offset alone may be due to PINGs, and
- * wouldn't let a restarted replica take over (replication/lost_data.c). A replica doesn't wait for
- * a former primary, whose offset may include writes that the shard has abandoned. */
-static bool health_should_await_load(const struct cluster *cluster, const struct cluster_node *node,
-    const struct message_loading *loading)
+ * wouldn't let a restarted replica take over (replication/lost_data.c). The offset of a former
+ * primary may include writes that the shard has abandoned, so a replica waits for it only if the
+ * current primary has lost its data. */
+static bool health_should_await_load(const struct cluster *cluster, const struct cluster_node *node)
 {
+    const struct load *load = &node->load;
     struct cluster_replication own = cluster->host.replication(cluster->host.context);
     size_t keys = cluster->host.count_all_keys(cluster->host.context);
-    bool has_more = keys == 0 || keys < loading->keys;
+    bool has_more = keys == 0 || keys < load->keys;
     if (node_is_primary(cluster->myself))
         return has_more && health_is_in_shard(cluster, node) &&
-               (own.is_empty || own.loaded_offset < loading->offset);
+               (own.is_empty || own.loaded_offset < load->offset);
     const struct cluster_node *primary = cluster->myself->primary;
-    bool is_sibling = loading->is_replica && ((primary != NULL && node->primary == primary) ||
-                                                 health_is_in_shard(cluster, node));
-    return has_more && (node == primary || is_sibling) && own.offset < loading->offset;
-}
-
-void health_note_loading(struct cluster *cluster, const struct message_loading *loading)
-{
-    struct cluster_node *node = nodes_find(&cluster->nodes, &loading->id);
-    if (node == NULL || !health_should_await_load(cluster, node, loading) ||
-        !health_load_progresses(node, loading->bytes, cluster->now))
-        return;
-    if (node_is_primary(cluster->myself) && cluster->health.starting) {
-        if (!health_is_newer_node_loading(cluster))
-            cluster_log(cluster, LOG_NOTICE,
-                "Waiting for node %s, which is loading its files and may have newer data. To "
-                "serve clients without that data, stop that node",
-                node_label(node).text);
-        health_note_candidate(cluster, true);
-    }
-    cluster->health.loading_end = cluster->now + NEXT_REQUEST;
+    bool is_sibling =
+        (load->is_replica || own.primary_lost_data) &&
+        ((primary != NULL && node->primary == primary) || health_is_in_shard(cluster, node));
+    return has_more && (node == primary || is_sibling) && own.offset < load->offset;
 }
 
 bool health_is_newer_node_loading(const struct cluster *cluster)
 {
-    return cluster->now < cluster->health.loading_end;
+    for (size_t i = 0; cluster->now < cluster->health.loading_end && i < cluster->nodes.count;
+         i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (cluster->now < node->load.end && health_should_await_load(cluster, node))
+            return true;
+    }
+    return false;
+}
+
+static void health_set_load_end(struct cluster *cluster, struct load *load, int64_t end)
+{
+    load->end = end;
+    cluster->health.loading_end = MAX(cluster->health.loading_end, end);
+}
+
+/* A loading node may stall like any other, so it is given up only after a node timeout. A load that
+ * starts over after each crash makes no progress. */
+void health_note_loading(struct cluster *cluster, const struct message_loading *loading)
+{
+    enum { STALLED = 60 * 1000 }; /* ms */
+    struct cluster_node *node = nodes_find(&cluster->nodes, &loading->id);
+    if (node == NULL)
+        return;
+    struct load *load = &node->load;
+    if (loading->bytes > load->bytes || load->time <= node->offset_time) {
+        load->bytes = loading->bytes;
+        load->time = cluster->now;
+    }
+    if (cluster->now - load->time >= STALLED)
+        return;
+    bool was_waiting = health_is_newer_node_loading(cluster);
+    load->offset = loading->offset;
+    load->keys = loading->keys;
+    load->is_replica = loading->is_replica;
+    health_set_load_end(
+        cluster, load, cluster->now + MAX(cluster->config.node_timeout, NEXT_REQUEST));
+    if (!node_is_primary(cluster->myself) || !cluster->health.starting ||
+        !health_should_await_load(cluster, node))
+        return;
+    if (!was_waiting)
+        cluster_log(cluster, LOG_NOTICE,
+            "Waiting for node %s, which is loading its files and may have newer data. To serve "
+            "clients without that data, stop that node",
+            node_label(node).text);
+    if (cluster->health.empty_delay_end != 0)
+        cluster->health.empty_delay_end = load->end;
+    cluster->check_health = true;
+}
+
+/* It needs a moment to learn who its primary is, and whether that has failed. */
+void health_note_loaded(struct cluster *cluster, struct cluster_node *node)
+{
+    node->load.end = MIN(node->load.end, cluster->now + NEXT_REQUEST);
+}
+
+void health_excuse_standstill(struct cluster *cluster, int64_t since)
+{
+    if (cluster->health.empty_delay_end > since)
+        cluster->health.empty_delay_end += cluster->now - since;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct load *load = &cluster->nodes.items[i]->load;
+        if (load->end > since)
+            health_set_load_end(cluster, load, load->end + cluster->now - since);
+    }
+}
+
+static void health_await_load(struct cluster *cluster)
+{
+    struct health *health = &cluster->health;
+    if (!health->starting || !node_is_primary(cluster->myself) ||
+        !health_is_newer_node_loading(cluster))
+        return;
+    health->start_delay_end = MAX(health->start_delay_end, cluster->now + DELAY);
+    health->sync_delay_end = MAX(health->sync_delay_end, cluster->now + DELAY);
 }
 
 /* Whether this primary still waits for the node to ask for a synchronization. A replica that
@@ -291,6 +340,7 @@ void health_check(struct cluster *cluster)
 {
     struct health *health = &cluster->health;
     cluster->check_health = false;
+    health_await_load(cluster);
     health_update_sync_delay(cluster);
     health_update_refusal(cluster);
     unsigned reachable = health_count_primaries(cluster);

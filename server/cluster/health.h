@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 struct cluster;
+struct cluster_node;
 struct message_loading;
 
 struct health {
@@ -15,7 +16,7 @@ struct health {
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
     int64_t empty_delay_end; /* an empty primary may wait for its replicas until then */
     int64_t sync_delay_end;  /* it sends no snapshots until then */
-    int64_t loading_end;     /* see health_is_newer_node_loading */
+    int64_t loading_end;     /* no node has a later load.end */
     bool delays_syncs;       /* as of the last check */
     bool had_replicas;       /* at the start, its shard had other nodes */
     bool awaits_replica;     /* cluster_awaits_replica, as of the last check */
@@ -31,6 +32,10 @@ void health_start(struct cluster *cluster);
 void health_note_candidate(struct cluster *cluster, bool is_loading);
 /* Called when a node reports that it is loading its files. */
 void health_note_loading(struct cluster *cluster, const struct message_loading *loading);
+/* Called for any other message of the node, which has therefore finished loading. */
+void health_note_loaded(struct cluster *cluster, struct cluster_node *node);
+/* Extends the waits that were running at `since`, because this node has not run since then. */
+void health_excuse_standstill(struct cluster *cluster, int64_t since);
 /* Whether a node of this shard is loading files that are newer than this node's data. */
 bool health_is_newer_node_loading(const struct cluster *cluster);
 /* Called when a node of this shard has taken some of this primary's slots, but not all. */

@@ -24,6 +24,7 @@ struct cluster_link {
     struct cluster_node *node; /* inbound: NULL until the sender is a known node */
     struct node_id sender_id;  /* inbound: the sender's ID in its last full header, known or not */
     int64_t created;
+    bool has_repeated_fail; /* outbound: see election_repeat_fail */
     enum link_peer peer;
     uint64_t digest; /* of the other side's table of nodes, from the same message; 0: not known */
     /* Outbound: PINGs are answered in their order, so counting tells which one a PONG is for. */

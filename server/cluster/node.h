@@ -17,6 +17,15 @@ struct failure_report {
     int64_t time;
 };
 
+/* What a node has reported while loading its files: see loading_notice.c. */
+struct load {
+    uint64_t offset, keys;
+    bool is_replica;
+    uint64_t bytes; /* the furthest that it has read */
+    int64_t time;   /* when it got that far; 0: never */
+    int64_t end;    /* it counts as loading until then */
+};
+
 /* Connections that a node's host has refused in a row: see crash_detection.c. */
 struct refusals {
     unsigned count;
@@ -87,8 +96,7 @@ struct cluster_node {
     uint64_t
         granted_epoch; /* its last election that got this node's vote; 0: none since the start */
     uint64_t gossip_serial; /* the last message that had an entry about it */
-    uint64_t loaded_bytes;  /* the furthest that it has reported while loading its files */
-    int64_t loaded_time;    /* when it got that far; 0: never */
+    struct load load;
     struct refusals refusals;
     struct failure_report *reports; /* owned */
     size_t report_count, report_capacity;

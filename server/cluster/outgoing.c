@@ -204,12 +204,16 @@ void outgoing_ping_primaries(struct cluster *cluster)
     }
 }
 
-void outgoing_fail(struct cluster *cluster, const struct cluster_node *node)
+void outgoing_fail(
+    struct cluster *cluster, const struct cluster_node *node, const struct cluster_node *to)
 {
     struct slot_set slots;
     struct message message = outgoing_make_header(cluster, MESSAGE_FAIL, &slots);
     message.node = node->id;
-    outgoing_broadcast(cluster, &message);
+    if (to != NULL)
+        outgoing_send_to(cluster, to, &message);
+    else
+        outgoing_broadcast(cluster, &message);
 }
 
 void outgoing_update(

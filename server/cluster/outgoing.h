@@ -18,7 +18,9 @@ void outgoing_pong_to_all_soon(struct cluster *cluster);
 void outgoing_pong_to_siblings(struct cluster *cluster); /* the other replicas of my primary */
 /* PINGs to all primaries with slots at once: they carry a new suspicion. */
 void outgoing_ping_primaries(struct cluster *cluster);
-void outgoing_fail(struct cluster *cluster, const struct cluster_node *node); /* to all nodes */
+/* Reports that the node has failed. to: the receiver; NULL: all nodes. */
+void outgoing_fail(
+    struct cluster *cluster, const struct cluster_node *node, const struct cluster_node *to);
 /* Tells the node at the other end of the link (NULL or not connected: does nothing) which slots
  * `about` owns, and with which config epoch. */
 void outgoing_update(

@@ -3,6 +3,7 @@
 #include "tests/integration/last_copy.h"
 
 #include "tests/support/choice.h"
+#include <unistd.h>
 
 TestSuite(last_copy_loading, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
 
@@ -163,4 +164,44 @@ Test(last_copy_loading, former_primary_waits_for_its_loading_successor, LONG_TES
         node_log_has(former, "starting with newer data") || node_log_has(former, "election won"));
     cr_expect(node_has_role(former, "slave"));
     node_kill(successor);
+}
+
+/* The sibling is loading when the FAIL is broadcast. */
+Test(last_copy_loading, a_sibling_that_has_loaded_more_hears_of_the_failure, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 2, "cluster-node-timeout 4000\ncluster-replica-validity-factor 0\n");
+    struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[3],
+                *sibling = cluster->nodes[4];
+    fill_and_save(cluster, outdated, 3);
+    fill_and_save(cluster, sibling, MANY_KEYS);
+    node_kill(outdated);
+    node_kill(sibling);
+    node_kill(primary);
+    load_slowly(sibling);
+    node_restart(outdated);
+    wait_until(30000, node_log_has(outdated, "starting with newer data"));
+    finish_load_and_lead(sibling, outdated);
+}
+
+Test(last_copy_loading, outdated_replica_of_an_empty_successor_waits_for_the_former_primary,
+    LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 2, "");
+    struct node *former = cluster->nodes[0], *outdated = cluster->nodes[3],
+                *successor = cluster->nodes[4];
+    fill_and_save(cluster, outdated, 3);
+    fill_and_save(cluster, former, MANY_KEYS);
+    node_expect(outdated, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(former);
+    wait_until(30000, node_has_role(successor, "master") && node_in_sync(outdated, successor));
+    node_kill(outdated);
+    node_kill(successor);
+    unlink(node_path(successor, "dump.rdb"));
+    load_slowly(former);
+    node_restart(successor);
+    node_restart(outdated);
+    outlast_usual_wait(outdated);
+    cr_assert(node_has_role(outdated, "slave"));
+    finish_load_and_lead(former, outdated);
 }

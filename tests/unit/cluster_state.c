@@ -301,7 +301,7 @@ Test(cluster_state, a_resumed_primary_without_a_successor_accepts_writes_at_once
 Test(cluster_state, a_primary_reported_as_failed_accepts_no_write_before_the_others_answer)
 {
     struct sim *sim = sim_create_formed(6, 3, 18);
-    outgoing_fail(sim_cluster(sim, 1), sim_node_seen_by(sim, 1, 0));
+    outgoing_fail(sim_cluster(sim, 1), sim_node_seen_by(sim, 1, 0), NULL);
     sim_apply_effects(sim, 1);
     int64_t start = sim_now(sim);
     while (sim_takes_writes(sim, 0) && sim_now(sim) - start < 20)
