@@ -284,10 +284,10 @@ static void findings_advise_saving_source(
         return;
     memcpy(then, finding->advice, sizeof then);
     finding_advise(finding,
-        "an atomic migration from %s has failed. If %s was its target, first stop the clients of "
-        "the source, run SAVE there, and copy its RDB file: the target can still claim those "
-        "slots, "
-        "and the source then deletes its newer keys. Then %s",
+        "an atomic migration from %s has failed. If %s was its target, first copy the files of the "
+        "source, which may have the only copy of keys that were moved earlier. Next, stop its "
+        "clients, run SAVE there, and copy the new RDB file, too: the target can still claim the "
+        "slots, and the source then deletes its newer keys. Then %s",
         finding_node_name(model, source).text, finding->name, then);
 }
 

@@ -226,11 +226,13 @@ static bool lost_keys_is_unsynced_peer(const struct model_node *node)
 }
 
 /* Whether it is such a node, and a much larger primary has continued its history and has its
- * keys. It was then replaced, and has returned with only some slots that it was receiving. */
+ * keys. It was then replaced, and has returned with only some slots that it was receiving.
+ * The history alone proves nothing: a replica that is reused for a new shard continues it, too. */
 static bool lost_keys_has_successor(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    if (!lost_keys_is_unsynced_peer(node))
+    if (!lost_keys_is_unsynced_peer(node) ||
+        (lost_keys_has_same_slots(seen, node) && !seen->is_remainder))
         return false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];

@@ -222,6 +222,8 @@ struct model_last_seen {
     bool had_surplus; /* see model_has_surplus */
     bool is_split;    /* the node was a last copy, or the primary of one, so their data differed */
     bool is_refilled; /* that primary had restarted empty, so none of its data was from the copy */
+    bool
+        is_remainder; /* it was down, and had lost most of the slots in which its keys were counted */
     enum model_saving saving;
 };
 

@@ -55,6 +55,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .had_surplus = json_is_true(json_object_get(json, "had_surplus")),
         .is_split = json_is_true(json_object_get(json, "is_split")),
         .is_refilled = json_is_true(json_object_get(json, "is_refilled")),
+        .is_remainder = json_is_true(json_object_get(json, "is_remainder")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
     text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
@@ -163,9 +164,10 @@ static bool last_seen_keep_lost_node(
     int64_t at = last_seen_polled_wall(model, node);
     json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
     if (has_other_slots) /* it has failed during a move */
-        json_object_update_new(saved,
-            json_pack("{s:i,s:i,s:i}", "slots", (int)node->slot_count, "first_slot",
-                (int)lost_keys_first_slot(node), "slots_crc", (int)lost_keys_crc_slots(node)));
+        json_object_update_new(
+            saved, json_pack("{s:i,s:i,s:i,s:b}", "slots", (int)node->slot_count, "first_slot",
+                       (int)lost_keys_first_slot(node), "slots_crc", (int)lost_keys_crc_slots(node),
+                       "is_remainder", seen->is_remainder || 2 * node->slot_count < seen->slots));
     return json_object_update_new(
                saved, json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
                           (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,

@@ -419,6 +419,8 @@ Test(console_lost_keys, a_replaced_primary_that_returns_with_new_slots_is_named)
     fake_cluster_say(
         model, 7002, "master_replid2:old\r\nsecond_repl_offset:101\r\ndb0:keys=5461,expires=0\r\n");
     model->nodes[fake_cluster_find(model, 7002)]->slot_count = 2 * node->slot_count + 1;
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "7002 is a former replica that was reused");
+    node->last_seen.is_remainder = true;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it never lost these slots");
     node->last_seen.first_slot = 5461;
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
@@ -460,7 +462,7 @@ Test(console_lost_keys, the_target_of_a_failed_atomic_migration_may_claim_its_sl
     fake_cluster_say_keys(model, 7002, 16000, 5);
     fake_cluster_kill(model, 7003);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect(strstr(advice, "If 7003 was its target, first stop"), "%s", advice);
+    cr_expect(strstr(advice, "If 7003 was its target, first copy the files"), "%s", advice);
     cr_expect(strstr(advice, "except perhaps for 7002"), "%s", advice);
 }
 
