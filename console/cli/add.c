@@ -47,7 +47,7 @@ int add_plan_nodes(struct cli *cli, const struct address *addresses, size_t coun
 {
     struct error error;
     int target = MODEL_NOBODY;
-    struct model *model = cli_model(cli);
+    struct model *model = to != NULL ? cli_model_with_losses(cli) : cli_model(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     model_poll_ask_all_settings(model); /* the plan compares ACL users */

@@ -780,7 +780,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
     const char *path = arguments->words[0];
     if (!backup_folder_check(path, &backup.error))
         return cli_fail(cli, CLI_USAGE, "%s", backup.error.text);
-    if (cli_model_with_forgotten(cli) == NULL)
+    if (cli_model_with_losses(cli) == NULL)
         return CLI_NO_CONNECTION;
     int code = CLI_DONE;
     backup.replicas = json_object();

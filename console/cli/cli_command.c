@@ -209,6 +209,14 @@ struct model *cli_model_with_forgotten(struct cli *cli)
     return model != NULL && members_find_forgotten(model) ? cli_model(cli) : model;
 }
 
+struct model *cli_model_with_losses(struct cli *cli)
+{
+    struct model *model = cli_model_with_forgotten(cli);
+    if (model != NULL)
+        move_recount_run(model);
+    return model;
+}
+
 static bool cli_has_compared_keys(void *context)
 {
     return !lost_keys_are_in_doubt(context);
@@ -252,9 +260,7 @@ static bool cli_has_no_dangerous_claim(void *context)
 struct model *cli_model_for_moves(struct cli *cli)
 {
     enum { CLAIM_MS = 5000 };
-    struct model *model = cli_model_with_forgotten(cli);
-    if (model != NULL)
-        move_recount_run(model);
+    struct model *model = cli_model_with_losses(cli);
     if (model == NULL || cli_has_no_dangerous_claim(model))
         return model;
     client_run_until(cli->client, cli_has_no_dangerous_claim, model, CLAIM_MS);
@@ -310,7 +316,7 @@ int cli_read_addresses(
 int cli_read_node(struct cli *cli, const struct cli_arguments *arguments, int *node)
 {
     struct error error;
-    const struct model *model = cli_model_with_forgotten(cli);
+    const struct model *model = cli_model_with_losses(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     *node = model_find_node(model, bytes_of(arguments->words[0]), &error);

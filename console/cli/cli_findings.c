@@ -13,7 +13,6 @@
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
-#include "console/operation/move_recount.h"
 
 enum {
     GROWTH_MS = 1500,   /* longer than status waits for rates, so that it sees no more than check */
@@ -115,10 +114,9 @@ static void cli_findings_merge_again(struct cli *cli, struct model *model)
 struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
 {
     model_poll_ask_settings(cli_model_unasked(cli)); /* `fix` may have changed some */
-    struct model *model = cli_model_with_forgotten(cli);
+    struct model *model = cli_model_with_losses(cli);
     if (model == NULL)
         return NULL;
-    move_recount_run(model);
     interrupted_forget_undone(model);
     model_poll_sample_load(model);
     if (monitor && !quiet)

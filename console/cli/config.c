@@ -13,6 +13,7 @@
 #include "console/model/config_loss.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
+#include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include <stdio.h>
@@ -356,6 +357,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
         return cli_fail(cli, CLI_USAGE, "%s (--at NODE)", error.text);
     if (config_has_unpolled(cli->model, nodes) && cli_model(cli) == NULL)
         return CLI_NO_CONNECTION;
+    move_recount_run(cli->model); /* the change may overwrite files that have lost keys */
     config_announce(cli, nodes, request);
     struct config_loss loss = config_loss_find(cli->model, request->directive, request->to, NULL);
     if (loss.text[0] != '\0')

@@ -6,6 +6,7 @@
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local.h"
+#include "console/operation/move_recount.h"
 
 enum { DOWN_DIR, DOWN_ACCEPT_LOSS };
 
@@ -64,8 +65,10 @@ static int down_check_files(
         nodes[i] = (struct address){ .ip = "127.0.0.1",
             .port = local_client_port(dir, ports[i], client_tls(cli->client) != NULL) };
     struct model *model = model_new(cli->client, nodes, count, NULL);
-    if (model_poll_refresh(model, &error))
+    if (model_poll_refresh(model, &error)) {
         last_seen_update(model, false);
+        move_recount_run(model);
+    }
     bool permitted = last_seen_check_readable(model, &error);
     for (size_t i = 0; i < count && permitted; i++) {
         int node = model_find_address(model, &nodes[i]);

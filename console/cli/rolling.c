@@ -483,6 +483,8 @@ static int rolling_choose_synced(
 static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct cli_nodes nodes, named = { 0 };
+    if (cli_model_with_losses(cli) == NULL)
+        return CLI_NO_CONNECTION;
     int code = cli_nodes_choose(cli, "--at", arguments->values[ROLLING_AT], &nodes);
     if (code == CLI_DONE && arguments->values[ROLLING_FULL_SYNC] != NULL)
         code = rolling_choose_synced(cli, arguments->values[ROLLING_FULL_SYNC], &nodes, &named);

@@ -27,6 +27,14 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
             "operation could overwrite these files. Copy the RDB and append-only files of each "
             "node in the shard, and then run slotctl check --dismiss",
             finding_node_name(model, index).text);
+    if (node->has_sent_uncounted_keys && finding_has_figures(node) &&
+        guard_relies_on_snapshots(model, index))
+        return error_set(error,
+            "the target of a slot move has failed, so the RDB file of %s may have the last copy of "
+            "the moved keys. This operation could overwrite that file. First recover the target as "
+            "slotctl check advises; or copy the RDB file of each node in the shard, and run "
+            "slotctl check --dismiss",
+            finding_node_name(model, index).text);
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
                "keys are missing, and the RDB file of %s may still have them, because the node "

@@ -81,7 +81,7 @@ bool guard_check_other_members(
     const struct model *model, int replica, int primary, struct error *error);
 
 /* Whether the node may write its RDB file. It may not while that file may have keys that its shard
- * has lost (has_lost_keys). guard_permits includes this. */
+ * has lost, or has moved to a node that has failed. guard_permits includes this. */
 bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);

@@ -344,11 +344,12 @@ struct model_node {
         int64_t at;     /* client_now() */
         bool trusted;   /* see peer_console.h; only then is changed_at set */
     } announcer;
-    bool is_partly_known;    /* it answers, but several polls in a row have ended halfway */
-    bool has_lost_keys;      /* its shard has a keys-lost report that isn't dismissed */
-    bool has_sent_lost_keys; /* such a report is about a move out of its shard */
-    bool has_pending_loss;   /* keys are missing, but no loss is reported yet */
-    unsigned refused;        /* commands that the user may not run, see permission.h */
+    bool is_partly_known;         /* it answers, but several polls in a row have ended halfway */
+    bool has_lost_keys;           /* its shard has a keys-lost report that isn't dismissed */
+    bool has_sent_lost_keys;      /* such a report is about a move out of its shard */
+    bool has_sent_uncounted_keys; /* the target of such a move has failed; see move_recount.c */
+    bool has_pending_loss;        /* keys are missing, but no loss is reported yet */
+    unsigned refused;             /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */
     int64_t rated_at;        /* client_now() */

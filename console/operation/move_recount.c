@@ -100,6 +100,8 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
     move_recount_later(recount, 0, move_recount_open_next);
 }
 
+static void move_recount_protect_source(const struct move_recount *recount);
+
 /* A dismissal counts only if the record had stopped a move by then, and wasn't counted since. */
 static void move_recount_postpone(struct move_recount *recount)
 {
@@ -111,6 +113,8 @@ static void move_recount_postpone(struct move_recount *recount)
                 record->status.is_compared, record->status.unmoved, client_wall_clock() });
     bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
     recount->postponed += !is_dismissed;
+    if (!has_source)
+        move_recount_protect_source(recount);
     move_recount_close(recount, false);
 }
 
@@ -138,6 +142,21 @@ static const struct model_node *move_recount_find_same_target(const struct move_
     int target = move_recount_find(recount, MOVE_TARGET);
     const struct model_node *node = target != MODEL_NOBODY ? recount->model->nodes[target] : NULL;
     return node != NULL && run_id[0] != '\0' && strcmp(run_id, node->run_id) == 0 ? node : NULL;
+}
+
+/* If the target has failed, the snapshots of the source's shard may have the last copy of the keys,
+ * although no loss can be reported yet. */
+static void move_recount_protect_source(const struct move_recount *recount)
+{
+    struct model *model = recount->model;
+    const struct model_node *target = move_recount_find_same_target(recount);
+    int source = move_recount_find(recount, MOVE_SOURCE);
+    if (source == MODEL_NOBODY || (target != NULL && !model_node_is_lost(target)) ||
+        model->log.dismissed / 1000 >= recount->record.moved_at)
+        return;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (plan_primary_of(model, i) == plan_primary_of(model, source))
+            model->nodes[i]->has_sent_uncounted_keys = true;
 }
 
 /* The keys that the target has evicted without the user's consent. They may be from any slot. */
@@ -542,6 +561,8 @@ static void move_recount_end_pass(struct move_recount *recount)
         return;
     }
     model->has_uncounted_move = recount->postponed > 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        model->nodes[i]->has_sent_uncounted_keys &= model->has_uncounted_move;
     move_unsaved_update(model);
     move_recount_later(
         recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);

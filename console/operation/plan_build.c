@@ -7,6 +7,7 @@
 #include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
@@ -140,6 +141,13 @@ bool plan_add_safety_save(struct plan *plan, const struct model *model, int prim
     bool saves_nothing = saving == MODEL_SAVES_NOTHING;
     if (saves_nothing ? setting_evicts_any_key(&node->settings) : saving != MODEL_SAVES_RDB)
         return false;
+    if (!guard_check_save(model, primary, NULL)) {
+        plan_note(plan,
+            "warning: %s takes no snapshot first, because its RDB file may have the last copy of "
+            "some keys; see slotctl check",
+            finding_node_name(model, primary).text);
+        return false;
+    }
     int planned = plan_add_node(plan, model, primary);
     plan_add_step(plan, PLAN_SAVE, planned, PLAN_NO_NODE)->is_optional = saves_nothing;
     if (saves_nothing)

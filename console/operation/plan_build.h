@@ -56,8 +56,8 @@ void plan_note(struct plan *plan, const char *format, ...) __attribute__((format
 /* For a node of the model that the plan takes away: notes if its primary then refuses writes. */
 void plan_note_needed_replica(struct plan *plan, const struct model *model, int index);
 /* Adds a BGSAVE for a primary of the model that is about to be without a synchronized replica.
- * Returns false if it has an append-only file, is a cache that saves nothing, or its persistence is
- * unknown. */
+ * Returns false if it has an append-only file, is a cache that saves nothing, has unknown
+ * persistence, or must keep its RDB file (guard_check_save). */
 bool plan_add_safety_save(struct plan *plan, const struct model *model, int primary);
 /* Adds the warning of spare_describe_migration(), if there is one, and such a BGSAVE. */
 void plan_prepare_for_migration(

@@ -178,7 +178,7 @@ static void plan_remove_keep_disk_copy(struct plan *plan, const struct model *mo
         "warning: no other node in the shard of %s is known to save its keys to disk. To keep "
         "a copy on disk, first enable appendonly on %s and wait for the AOF rewrite to finish",
         finding_node_name(model, index).text, finding_node_name(model, primary).text);
-    if (!model_node_is_lost(model->nodes[index]) && guard_check_save(model, primary, NULL))
+    if (!model_node_is_lost(model->nodes[index]))
         plan_add_safety_save(plan, model, primary);
 }
 

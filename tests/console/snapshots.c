@@ -158,6 +158,50 @@ Test(console_snapshots, fix_takes_no_snapshot_while_an_unsaved_target_is_down, C
     cr_expect_eq(node_info_number(middle, "rdb_saves"), 1, "%s", slotctl_output);
 }
 
+/* The target crashes before it has saved, so only the source's snapshot has the moved keys. */
+static void expect_source_to_keep_its_snapshot(bool target_returns)
+{
+    struct cluster *cluster = cluster_start(2, 1, SNAPSHOTS "cluster-replica-no-failover yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[3])), 0, "%s",
+        slotctl_output);
+    node_kill(cluster->nodes[3]);
+    cluster_fill(cluster, "k", 10000);
+    node_expect(source, "OK", "SAVE");
+    node_expect(target, "OK", "SAVE");
+    node_expect(target, "OK", "ACL SETUSER default -bgsave");
+    cr_assert_eq(reshard(target, "0-99"), 0, "%s", slotctl_output);
+    node_kill(target);
+    if (target_returns) {
+        node_restart(target);
+        cluster_wait_ok(cluster, 20000);
+        struct node *spare = cluster_add_node(cluster, NULL);
+        cr_expect_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(spare), port), 0,
+            "%s", slotctl_output);
+        cr_expect(slotctl_printed("takes no snapshot"), "%s", slotctl_output);
+    }
+    const char *remove =
+        scratch_printf("-p %d --yes remove %d", port, node_port(cluster->nodes[2]));
+    cr_expect(
+        slotctl("%s", remove) == 1 && slotctl_printed("could overwrite"), "%s", slotctl_output);
+    cr_expect_eq(node_info_number(source, "rdb_saves"), 1, "%s", slotctl_output);
+    if (!target_returns) {
+        slotctl("-p %d check --dismiss", port);
+        cr_expect_eq(slotctl("%s", remove), 0, "%s", slotctl_output);
+    }
+}
+
+Test(console_snapshots, a_source_keeps_its_snapshot_while_its_target_is_down, CASE_TEST)
+{
+    expect_source_to_keep_its_snapshot(false);
+}
+
+Test(console_snapshots, a_source_keeps_its_snapshot_if_its_target_has_lost_the_keys, CASE_TEST)
+{
+    expect_source_to_keep_its_snapshot(true);
+}
+
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");
