@@ -123,8 +123,8 @@ int64_t cli_whole_ms(const struct cli *cli);
 struct model *cli_model(struct cli *cli);
 /* The same, including nodes that the others have forgotten but that may have keys (members.h). */
 struct model *cli_model_with_forgotten(struct cli *cli);
-/* The same, after comparing the keys of earlier moves (move_recount.h). A command that may overwrite
- * data files needs this, because the files of a move's source may have keys that the target lost. */
+/* The same, after comparing the keys of earlier moves (move_recount.h). It is for commands that can
+ * overwrite data files: those of a move's source may have keys that the target has lost. */
 struct model *cli_model_with_losses(struct cli *cli);
 /* The same, for a command that moves slots. A primary that returns after a failover claims its old
  * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)

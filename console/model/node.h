@@ -218,12 +218,11 @@ struct model_last_seen {
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
-    bool is_replica;  /* the slots are those of its primary, which was down or had lost data */
-    bool had_surplus; /* see model_has_surplus */
-    bool is_split;    /* the node was a last copy, or the primary of one, so their data differed */
-    bool is_refilled; /* that primary had restarted empty, so none of its data was from the copy */
-    bool
-        is_remainder; /* it was down, and had lost most of the slots in which its keys were counted */
+    bool is_replica;   /* the slots are those of its primary, which was down or had lost data */
+    bool had_surplus;  /* see model_has_surplus */
+    bool is_split;     /* the node was a last copy, or the primary of one, so their data differed */
+    bool is_refilled;  /* that primary had restarted empty, so none of its data was from the copy */
+    bool is_remainder; /* it was down, and had lost most slots since its keys were counted */
     enum model_saving saving;
 };
 

@@ -427,8 +427,8 @@ static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t 
 }
 
 /* A sibling that has started after the FAIL would notice it only after a node timeout, long after
- * this node's turn. It is told once per connection, because this node may be the only one that still
- * can't reach the primary. The flag may also be from nodes.conf, so a PING must have gone unanswered. */
+ * this node's turn. It is told only once per connection, because the primary may be back for all
+ * other nodes. The flag may also be from nodes.conf, so a PING must have gone unanswered. */
 static void election_repeat_fail(struct cluster *cluster, uint64_t offset)
 {
     const struct cluster_node *primary = cluster->myself->primary;
