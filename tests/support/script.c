@@ -237,22 +237,23 @@ static bool script_equals_reference(
                replies[0].data[0] == replies[1].data[0];
     if (bytes_equal(replies[0], replies[1]) ||
         (run->program[reference] == redis_server &&
-            normalize_equal_with_listpack(false, replies[0], replies[1])))
+            normalize_equal_with_listpack(false, replies[0], replies[1])) ||
+        normalize_equal(&modifiers->normalize, replies[0], replies[1]))
         return true;
+    if (modifiers->normalize.kind != NORMALIZE_EXACT)
+        return false;
     script_replace_values(run, reference, TESTED, replies[0], &hidden[0]);
     script_replace_values(run, TESTED, reference, replies[1], &hidden[1]);
     /* Lengths of bulks count the hidden bytes: where values were replaced, texts are compared. */
     bool changed = hidden[0].len != replies[0].len || hidden[1].len != replies[1].len;
     bool simple = replies[0].len > 0 && strchr("$=+", replies[0].data[0]) != NULL;
     bool equal;
-    if (changed && simple && modifiers->normalize.kind == NORMALIZE_EXACT)
+    if (changed && simple)
         equal = hidden[0].len > 0 && hidden[1].len > 0 && hidden[0].data[0] == hidden[1].data[0] &&
                 bytes_equal(script_reply_text(buffer_bytes(&hidden[0])),
                     script_reply_text(buffer_bytes(&hidden[1])));
     else
-        equal = normalize_equal(&modifiers->normalize, replies[0], replies[1]) ||
-                (modifiers->normalize.kind == NORMALIZE_EXACT &&
-                    bytes_equal(buffer_bytes(&hidden[0]), buffer_bytes(&hidden[1])));
+        equal = bytes_equal(buffer_bytes(&hidden[0]), buffer_bytes(&hidden[1]));
     buffer_free(&hidden[0]);
     buffer_free(&hidden[1]);
     return equal;
