@@ -16,6 +16,12 @@ int guard_primary_of(const struct model *model, int node)
 
 /* --- keys in a file that wasn't loaded --- */
 
+bool guard_keeps_sent_keys(const struct model_node *node)
+{
+    return node->has_sent_uncounted_keys && finding_has_figures(node) &&
+           model_node_saving(node) != MODEL_SAVES_NOTHING;
+}
+
 bool guard_check_save(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
@@ -27,13 +33,12 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
             "operation could overwrite these files. Copy the RDB and append-only files of each "
             "node in the shard, and then run slotctl check --dismiss",
             finding_node_name(model, index).text);
-    if (node->has_sent_uncounted_keys && finding_has_figures(node) &&
-        guard_relies_on_snapshots(model, index))
+    if (guard_keeps_sent_keys(node))
         return error_set(error,
-            "the target of a slot move has failed, so the RDB file of %s may have the last copy of "
-            "the moved keys. This operation could overwrite that file. First recover the target as "
-            "slotctl check advises; or copy the RDB file of each node in the shard, and run "
-            "slotctl check --dismiss",
+            "the target of a slot move has failed, so the files of %s may have the last copy of "
+            "the moved keys. This operation could overwrite these files. First recover the target "
+            "as slotctl check advises; or copy the RDB and append-only files of each node in the "
+            "shard, and run slotctl check --dismiss",
             finding_node_name(model, index).text);
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,

@@ -26,7 +26,7 @@ struct move_status {
     /* The record was kept after a comparison without a loss, and has the counts of that time. */
     int32_t is_compared;
     int32_t unmoved;    /* slots that the source still had then */
-    int64_t refused_at; /* when it first stopped a move, because it couldn't be counted; Unix ms */
+    int64_t refused_at; /* since when it stops operations, see move_recount_postpone; Unix ms */
 };
 
 /* This is also the format of the file, which never leaves the machine. */

@@ -91,45 +91,6 @@ static bool move_recount_has_source(const struct move_recount *recount)
     return recount->source.done != NULL;
 }
 
-/* --- the end of a record --- */
-
-static void move_recount_close(struct move_recount *recount, bool is_settled)
-{
-    move_record_close(recount->file, is_settled);
-    recount->file = NULL;
-    move_recount_later(recount, 0, move_recount_open_next);
-}
-
-static void move_recount_protect_source(const struct move_recount *recount);
-
-/* A dismissal counts only if the record had stopped a move by then, and wasn't counted since. */
-static void move_recount_postpone(struct move_recount *recount)
-{
-    struct move_record *record = &recount->record;
-    bool has_source = move_recount_has_source(recount);
-    if (has_source && record->status.refused_at == 0)
-        move_record_save_status(recount->file, record,
-            (struct move_status){
-                record->status.is_compared, record->status.unmoved, client_wall_clock() });
-    bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
-    recount->postponed += !is_dismissed;
-    if (!has_source)
-        move_recount_protect_source(recount);
-    move_recount_close(recount, false);
-}
-
-static void move_recount_end_with_loss(
-    struct move_recount *recount, bool is_certain, const struct error *text)
-{
-    if (recount->loss.text[0] == '\0')
-        recount->loss = *text;
-    if (last_seen_save_move_loss(
-            recount->model, &recount->record.ids[MOVE_SOURCE], is_certain, text->text))
-        move_recount_close(recount, !recount->is_partial);
-    else
-        move_recount_postpone(recount);
-}
-
 static int move_recount_find(const struct move_recount *recount, enum move_end end)
 {
     return model_find_id(recount->model, &recount->record.ids[end]);
@@ -144,19 +105,54 @@ static const struct model_node *move_recount_find_same_target(const struct move_
     return node != NULL && run_id[0] != '\0' && strcmp(run_id, node->run_id) == 0 ? node : NULL;
 }
 
-/* If the target has failed, the snapshots of the source's shard may have the last copy of the keys,
- * although no loss can be reported yet. */
+/* --- the end of a record --- */
+
+static void move_recount_close(struct move_recount *recount, bool is_settled)
+{
+    move_record_close(recount->file, is_settled);
+    recount->file = NULL;
+    move_recount_later(recount, 0, move_recount_open_next);
+}
+
 static void move_recount_protect_source(const struct move_recount *recount)
 {
     struct model *model = recount->model;
-    const struct model_node *target = move_recount_find_same_target(recount);
     int source = move_recount_find(recount, MOVE_SOURCE);
-    if (source == MODEL_NOBODY || (target != NULL && !model_node_is_lost(target)) ||
-        model->log.dismissed / 1000 >= recount->record.moved_at)
-        return;
-    for (int i = 0; i < (int)model->node_count; i++)
+    for (int i = 0; source != MODEL_NOBODY && i < (int)model->node_count; i++)
         if (plan_primary_of(model, i) == plan_primary_of(model, source))
             model->nodes[i]->has_sent_uncounted_keys = true;
+}
+
+/* A record that can't be counted stops a drain of its source. If its target has failed, it also
+ * protects the files of the source's shard, which may have the last copy of the keys. A dismissal
+ * counts only if the record had done either by then, and wasn't counted since. */
+static void move_recount_postpone(struct move_recount *recount)
+{
+    struct move_record *record = &recount->record;
+    const struct model_node *target = move_recount_find_same_target(recount);
+    bool has_source = move_recount_has_source(recount);
+    bool has_failed = target == NULL || model_node_is_lost(target);
+    if ((has_source || has_failed) && record->status.refused_at == 0)
+        move_record_save_status(recount->file, record,
+            (struct move_status){
+                record->status.is_compared, record->status.unmoved, client_wall_clock() });
+    bool is_dismissed = record->status.refused_at < recount->model->log.dismissed;
+    recount->postponed += !(has_source && is_dismissed);
+    if (!has_source && has_failed && !is_dismissed)
+        move_recount_protect_source(recount);
+    move_recount_close(recount, false);
+}
+
+static void move_recount_end_with_loss(
+    struct move_recount *recount, bool is_certain, const struct error *text)
+{
+    if (recount->loss.text[0] == '\0')
+        recount->loss = *text;
+    if (last_seen_save_move_loss(
+            recount->model, &recount->record.ids[MOVE_SOURCE], is_certain, text->text))
+        move_recount_close(recount, !recount->is_partial);
+    else
+        move_recount_postpone(recount);
 }
 
 /* The keys that the target has evicted without the user's consent. They may be from any slot. */

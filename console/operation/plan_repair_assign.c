@@ -96,15 +96,17 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             int64_t keys = recovery_last_known(model->nodes[i]).keys;
             struct format count;
             char seen[64] = "";
+            struct finding_text start = recovery_describe_start(model, i);
+            if (!is_alone || strlen(start.text) > 160) /* an error has no room for more */
+                text_print(start.text, sizeof start.text, "%s, as slotctl check advises",
+                    is_alone ? "recover it" : "recover its shard");
             if (keys > 0)
                 text_print(
                     seen, sizeof seen, " (it was last seen with %s)", format_keys(&count, keys));
             text_print(why, sizeof why,
                 "%s may have the keys of these slots%s, and will delete them if another node owns "
-                "the slots when it comes back. First %.160s",
-                finding_node_name(model, i).text, seen,
-                is_alone ? recovery_describe_start(model, i).text
-                         : "recover its shard, as slotctl check advises");
+                "the slots when it comes back. First %s",
+                finding_node_name(model, i).text, seen, start.text);
             return plan_repair_may_lose(repair, why);
         }
         if (!model->nodes[i]->replica && model->nodes[i]->hidden_keys > 0) {

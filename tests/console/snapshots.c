@@ -167,11 +167,14 @@ static void expect_source_to_keep_its_snapshot(bool target_returns)
     cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[3])), 0, "%s",
         slotctl_output);
     node_kill(cluster->nodes[3]);
+    node_expect(cluster->nodes[2], "OK", "CONFIG SET appendonly %s", target_returns ? "no" : "yes");
+    node_wait_aof_rewrite(cluster->nodes[2]);
     cluster_fill(cluster, "k", 10000);
     node_expect(source, "OK", "SAVE");
     node_expect(target, "OK", "SAVE");
     node_expect(target, "OK", "ACL SETUSER default -bgsave");
     cr_assert_eq(reshard(target, "0-99"), 0, "%s", slotctl_output);
+    slotctl("-p %d check --dismiss", port); /* too early to count */
     node_kill(target);
     if (target_returns) {
         node_restart(target);
@@ -187,6 +190,8 @@ static void expect_source_to_keep_its_snapshot(bool target_returns)
         slotctl("%s", remove) == 1 && slotctl_printed("could overwrite"), "%s", slotctl_output);
     cr_expect_eq(node_info_number(source, "rdb_saves"), 1, "%s", slotctl_output);
     if (!target_returns) {
+        slotctl("-p %d check", port);
+        cr_expect(slotctl_printed("its target has failed, so copy"), "%s", slotctl_output);
         slotctl("-p %d check --dismiss", port);
         cr_expect_eq(slotctl("%s", remove), 0, "%s", slotctl_output);
     }
