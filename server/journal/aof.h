@@ -62,8 +62,9 @@ struct aof_loader {
     /* Whether there is a command of that name. A transaction without EXEC at the end of the file
      * was interrupted only if all that follows MULTI could belong to it. May be NULL. */
     bool (*knows)(struct bytes name);
-    /* Reports the progress in bytes periodically. May be NULL. */
-    void (*progress)(void *context, int64_t done, int64_t total);
+    /* Reports the progress in bytes periodically. offset: the replication offset of the last write
+     * so far; 0: the files have named none. May be NULL. */
+    void (*progress)(void *context, int64_t done, int64_t total, int64_t offset);
 };
 
 struct aof_load_result {

@@ -27,7 +27,7 @@
 enum {
     WINDOW = 256 * 1024,
     ANNOTATION_MAX = 1024,
-    PROGRESS_EVERY = 1024 * 1024,
+    PROGRESS_EVERY = 8 * 1024,
 };
 static const int64_t BULK_MAX = INT64_C(4) * 1024 * 1024 * 1024;
 
@@ -254,7 +254,8 @@ static void aof_load_report_progress(struct input *in, bool force)
     int64_t done = in->base_done + in->offset;
     if (in->loader->progress != NULL && (force || done - in->reported >= PROGRESS_EVERY)) {
         in->reported = done;
-        in->loader->progress(in->loader->context, done, in->total);
+        in->loader->progress(in->loader->context, done, in->total,
+            in->result->stream_id[0] != '\0' ? in->result->last_write : 0);
     }
 }
 
@@ -489,7 +490,7 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_files *files,
     if (!aof_load_measure(files, manifest, &total, error))
         return false;
     if (loader->progress)
-        loader->progress(loader->context, 0, total);
+        loader->progress(loader->context, 0, total, 0);
     for (size_t i = 0; i < manifest->count; i++) {
         const struct aof_file *file = &manifest->files[i];
         if (file->type == AOF_HISTORY)

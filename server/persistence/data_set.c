@@ -346,8 +346,10 @@ void data_set_stop_reading(void)
     atomic_store(&stopped, true);
 }
 
-static void data_set_note_aof_progress(void *context, int64_t done, int64_t total)
+static void data_set_note_aof_progress(void *context, int64_t done, int64_t total, int64_t offset)
 {
+    if (offset > 0)
+        atomic_store(&loading_offset, offset);
     atomic_store(&loading_total, total);
     atomic_store(&loading_done, done);
 }

@@ -122,7 +122,7 @@ unsigned data_set_count_databases(void); /* including empty ones; any thread */
 void data_set_empty(void);
 /* The bytes that the current or last load has read. Any thread. */
 int64_t data_set_loaded_bytes(void);
-/* The replication offset in its RDB file or AOF base; 0: none has been read. Any thread. */
+/* The replication offset of the data that it has read; 0: not known. Any thread. */
 int64_t data_set_loading_offset(void);
 /* Appends the fields of INFO that report the progress of loading. Any thread. */
 void data_set_append_progress(struct buffer *out);
