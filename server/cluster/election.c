@@ -310,27 +310,35 @@ static bool election_awaits_sibling(const struct cluster *cluster)
 
 /* The siblings that are reachable and go before this node. */
 struct election_rivals {
-    unsigned count;
+    int64_t patience;                  /* the ms that all their turns can take */
     unsigned next;                     /* all but the one that this node has last waited for */
     int64_t asked_time;                /* when one of them last asked for votes */
     const struct cluster_node *asking; /* the best that is standing for election; NULL: none is */
 };
 
-/* Unless the primary has lost its data, a sibling pauses between two attempts. */
+/* The longest time without a request from a sibling that is standing for election, apart from its
+ * random delay. It pauses between two attempts, and Redis and Valkey ask only once in each. */
+static int64_t election_get_pause(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return election_get_timeout(cluster) * (link_get_peer(node) == LINK_PEER_OTHER ? 2 : 1);
+}
+
+/* If the primary has lost its data, a sibling doesn't pause. */
 static struct election_rivals election_find_rivals(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election_rivals rivals = { 0 };
-    int64_t since = cluster->now - ASKING, failed = cluster->myself->primary->fail_time;
-    if (!replication->primary_lost_data) /* requests before the failure were for another election */
-        since = MAX(since - election_get_timeout(cluster), failed);
+    int64_t failed = cluster->myself->primary->fail_time;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (!election_is_sibling(cluster, node) ||
             !election_precedes(node, replication->offset, &cluster->myself->id) ||
             !link_is_up(node) || node_has(node, NODE_FAIL | NODE_PFAIL))
             continue;
-        rivals.count++;
+        int64_t since = cluster->now - ASKING, pause = election_get_pause(cluster, node);
+        if (!replication->primary_lost_data) /* earlier requests were for another election */
+            since = MAX(since - pause - DELAY - DELAY_RANDOM, failed);
+        rivals.patience += pause + LATE_VOTES;
         if (node->candidate_time > rivals.asked_time)
             rivals.asked_time = node->candidate_time;
         rivals.next += !node_id_equal(&node->id, &cluster->election.wait.sibling);
@@ -367,6 +375,12 @@ static bool election_is_urgent(
                link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER);
 }
 
+static bool election_is_primary_silent(const struct cluster *cluster)
+{
+    int64_t ping_sent = cluster->myself->primary->ping_sent;
+    return ping_sent != 0 && cluster->now - ping_sent >= UNANSWERED;
+}
+
 /* A primary that has loaded its files can remain flagged as failed for a while. */
 static bool election_has_newer_primary(
     const struct cluster *cluster, const struct cluster_replication *replication)
@@ -377,6 +391,22 @@ static bool election_has_newer_primary(
            cluster->now - primary->offset_time < cluster->config.node_timeout;
 }
 
+/* A sibling that has restarted stands for election only if it sees that the primary has lost its
+ * data. It can't see that while the primary is silent, but then no client can write there either. */
+static bool election_has_uninformed_sibling(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    if (!replication->primary_lost_data || !election_is_primary_silent(cluster))
+        return false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node->offset > replication->offset && link_is_up(node) &&
+            !node_has(node, NODE_FAIL | NODE_PFAIL) && election_is_sibling(cluster, node))
+            return true;
+    }
+    return false;
+}
+
 /* Only a replica that has nothing but its own files waits. One that has been connected lacks the
  * last writes at most, which doesn't justify an outage. */
 static bool election_awaits_loading_node(
@@ -384,7 +414,8 @@ static bool election_awaits_loading_node(
 {
     return replication->age < 0 && !election_is_urgent(cluster, replication) &&
            (health_is_newer_node_loading(cluster) ||
-               election_has_newer_primary(cluster, replication));
+               election_has_newer_primary(cluster, replication) ||
+               election_has_uninformed_sibling(cluster, replication));
 }
 
 /* When the best sibling stops asking, the others take their turns in order. */
@@ -401,8 +432,7 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
         wait->since = cluster->now;
     if (election_is_loading(cluster, rivals.asking))
         wait->loaded = cluster->now;
-    if (cluster->now - MAX(wait->since, wait->loaded) >
-        rivals.count * (election_get_timeout(cluster) + LATE_VOTES))
+    if (cluster->now - MAX(wait->since, wait->loaded) > rivals.patience)
         return false;
     wait->until = cluster->now;
     wait->excused = rivals.asked_time > wait->since ? cluster->now - wait->since : 0;
@@ -432,8 +462,7 @@ static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t 
 static void election_repeat_fail(struct cluster *cluster, uint64_t offset)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    if (!node_is_failed(primary) || primary->ping_sent == 0 ||
-        cluster->now - primary->ping_sent < UNANSWERED)
+    if (!node_is_failed(primary) || !election_is_primary_silent(cluster))
         return;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
@@ -621,6 +650,8 @@ void election_check(struct cluster *cluster)
     if (replication.primary_lost_data)
         election_announce(cluster, replication.offset, 0);
     election_update_rank(cluster, replication.offset);
+    if (awaits_load) /* that node goes first when the wait ends */
+        election->start_time = MAX(election->start_time, cluster->now + DELAY + DELAY_OF_RANK);
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
     else if (awaits_load)

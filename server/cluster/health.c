@@ -134,7 +134,7 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
 /* More keys alone may come from an older file. A higher offset alone may be due to PINGs, and
  * wouldn't let a restarted replica take over (replication/lost_data.c). The offset of a former
  * primary may include writes that the shard has abandoned, so a replica waits for it only if the
- * current primary has lost its data. */
+ * current primary has lost all its data. */
 static bool health_should_await_load(const struct cluster *cluster, const struct cluster_node *node)
 {
     const struct load *load = &node->load;
@@ -145,8 +145,9 @@ static bool health_should_await_load(const struct cluster *cluster, const struct
         return has_more && health_is_in_shard(cluster, node) &&
                (own.is_empty || own.loaded_offset < load->offset);
     const struct cluster_node *primary = cluster->myself->primary;
+    bool is_primary_empty = own.primary_lost_data && primary != NULL && primary->offset == 0;
     bool is_sibling =
-        (load->is_replica || own.primary_lost_data) &&
+        (load->is_replica || is_primary_empty) &&
         ((primary != NULL && node->primary == primary) || health_is_in_shard(cluster, node));
     return has_more && (node == primary || is_sibling) && own.offset < load->offset;
 }
@@ -166,6 +167,13 @@ static void health_set_load_end(struct cluster *cluster, struct load *load, int6
 {
     load->end = end;
     cluster->health.loading_end = MAX(cluster->health.loading_end, end);
+}
+
+/* A node that has been elected since its start won't be replaced by one that is loading. */
+static bool health_may_await_load(const struct cluster *cluster)
+{
+    return node_is_primary(cluster->myself) && cluster->health.starting &&
+           !cluster->health.was_replica;
 }
 
 /* A loading node may stall like any other, so it is given up only after a node timeout. A load that
@@ -189,8 +197,7 @@ void health_note_loading(struct cluster *cluster, const struct message_loading *
     load->is_replica = loading->is_replica;
     health_set_load_end(
         cluster, load, cluster->now + MAX(cluster->config.node_timeout, NEXT_REQUEST));
-    if (!node_is_primary(cluster->myself) || !cluster->health.starting ||
-        !health_should_await_load(cluster, node))
+    if (!health_may_await_load(cluster) || !health_should_await_load(cluster, node))
         return;
     if (!was_waiting)
         cluster_log(cluster, LOG_NOTICE,
@@ -222,8 +229,8 @@ void health_excuse_standstill(struct cluster *cluster, int64_t since)
 static void health_await_load(struct cluster *cluster)
 {
     struct health *health = &cluster->health;
-    if (!health->starting || !node_is_primary(cluster->myself) ||
-        !health_is_newer_node_loading(cluster))
+    health->was_replica |= !node_is_primary(cluster->myself);
+    if (!health_may_await_load(cluster) || !health_is_newer_node_loading(cluster))
         return;
     health->start_delay_end = MAX(health->start_delay_end, cluster->now + DELAY);
     health->sync_delay_end = MAX(health->sync_delay_end, cluster->now + DELAY);

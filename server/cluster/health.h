@@ -18,6 +18,7 @@ struct health {
     int64_t sync_delay_end;  /* it sends no snapshots until then */
     int64_t loading_end;     /* no node has a later load.end */
     bool delays_syncs;       /* as of the last check */
+    bool was_replica;        /* at some time since the start */
     bool had_replicas;       /* at the start, its shard had other nodes */
     bool awaits_replica;     /* cluster_awaits_replica, as of the last check */
     int64_t minority_time;   /* when too few primaries were last reachable; 0: never */

@@ -20,11 +20,12 @@ static void fill_and_save(struct cluster *cluster, struct node *node, int keys)
     node_expect(node, "OK", "SAVE");
 }
 
-/* Returns when the node has loaded its first batch of keys. */
+/* Returns when the node has loaded its first batch of keys, and has reported their offset. */
 static void load_slowly(struct node *node)
 {
     node_spawn(node, "--key-load-delay 20000");
-    wait_until(20000, node_info(node, "db0") != NULL);
+    const char *db0;
+    wait_until(20000, (db0 = node_info(node, "db0")) != NULL && atoi(db0 + strlen("keys=")) >= 256);
 }
 
 static void outlast_usual_wait(struct node *node)
@@ -92,11 +93,17 @@ Test(last_copy_loading, complete_primary_does_not_wait_for_a_loading_replica, LO
     node_kill(replica);
 }
 
-Test(last_copy_loading, outdated_replica_waits_for_a_loading_sibling, CASE_TEST)
+/* The primary is empty, its first replica is outdated, and its second is loading all keys. */
+static struct cluster *restart_with_outdated_replica(bool loads_aof)
 {
     struct cluster *cluster = cluster_start(1, 2, "");
     struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[1],
                 *sibling = cluster->nodes[2];
+    if (loads_aof) { /* all keys will be in the incremental file */
+        node_expect(sibling, "OK", "CONFIG SET appendonly yes appendfsync always");
+        node_wait_aof_rewrite(sibling);
+        node_add_config(sibling, "appendonly yes\n");
+    }
     fill_and_save(cluster, outdated, 3);
     fill_and_save(cluster, sibling, MANY_KEYS);
     for (int i = 2; i >= 0; i--)
@@ -106,6 +113,43 @@ Test(last_copy_loading, outdated_replica_waits_for_a_loading_sibling, CASE_TEST)
     node_restart(outdated);
     outlast_usual_wait(outdated);
     cr_assert(node_has_role(outdated, "slave"));
+    return cluster;
+}
+
+Test(last_copy_loading, outdated_replica_waits_for_a_loading_sibling, CASE_TEST)
+{
+    struct cluster *cluster = restart_with_outdated_replica(false);
+    finish_load_and_lead(cluster->nodes[2], cluster->nodes[1]);
+}
+
+Test(last_copy_loading, outdated_replica_waits_for_a_sibling_that_loads_its_aof, LONG_TEST)
+{
+    struct cluster *cluster = restart_with_outdated_replica(true);
+    finish_load_and_lead(cluster->nodes[2], cluster->nodes[1]);
+}
+
+/* The sibling never learns that the primary was empty, so it doesn't stand for election. */
+Test(last_copy_loading, outdated_replica_still_waits_if_the_empty_primary_dies, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 2, "");
+    struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[3],
+                *sibling = cluster->nodes[4];
+    fill_and_save(cluster, outdated, 3);
+    fill_and_save(cluster, sibling, MANY_KEYS);
+    node_kill(sibling);
+    node_kill(outdated);
+    node_kill(primary);
+    load_slowly(sibling);
+    node_restart(primary);
+    node_restart(outdated);
+    wait_until(30000, node_log_has(outdated, "starting with newer data"));
+    node_kill(primary);
+    node_expect(sibling, "OK", "CONFIG SET key-load-delay 0");
+    wait_until(30000, node_log_has(sibling, "Disconnected from master for longer"));
+    int64_t uptime = node_info_number(outdated, "uptime_in_seconds");
+    wait_until(20000, node_info_number(outdated, "uptime_in_seconds") >= uptime + USUAL_WAIT_S);
+    cr_assert(node_has_role(outdated, "slave"));
+    node_restart(primary);
     finish_load_and_lead(sibling, outdated);
 }
 

@@ -450,6 +450,34 @@ Test(cluster_state, the_best_replica_that_can_get_votes_wins_when_the_voters_ret
     }
 }
 
+static bool do_replicas_see_failure(struct sim *sim, void *context)
+{
+    return node_is_failed(sim_cluster(sim, 3)->myself->primary) &&
+           node_is_failed(sim_cluster(sim, 6)->myself->primary);
+}
+
+/* The voters stall after the FAIL, so the best replica asks in vain, and pauses. */
+Test(cluster_state, a_worse_replica_does_not_ask_in_the_pause_of_a_better_one, SHORTENED_TEST)
+{
+    for (uint64_t seed = (uint64_t)test_amount(24, 6); seed > 0; seed--) {
+        /* With this timeout, the last request of an attempt comes well before its end. */
+        struct sim *sim = sim_create(
+            &(struct sim_options){ seed, 7, 3, SIM_TIMEOUT + 240, 3, .migration_barrier = 1 });
+        sim_form(sim);
+        sim_isolate(sim, 6);
+        sim_run(sim, 500);
+        sim_pause(sim, 0);
+        sim_heal(sim);
+        cr_assert(sim_run_until(sim, do_replicas_see_failure, NULL, 3 * SIM_TIMEOUT));
+        sim_pause(sim, 1);
+        sim_pause(sim, 2);
+        sim_run(sim, 9 * SIM_TIMEOUT);
+        cr_assert_not(sim_owns_slots(sim, 3), "seed %" PRIu64, seed);
+        cr_assert_eq(sim_cluster(sim, 6)->election.epoch, 0, "seed %" PRIu64, seed);
+        sim_free(sim);
+    }
+}
+
 Test(cluster_state, a_replica_that_waits_for_a_better_one_keeps_an_empty_primary_from_serving)
 {
     struct sim *sim = sim_create_formed(7, 3, 1);
