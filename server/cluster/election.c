@@ -435,7 +435,8 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     if (cluster->now - MAX(wait->since, wait->loaded) > rivals.patience)
         return false;
     wait->until = cluster->now;
-    wait->excused = rivals.asked_time > wait->since ? cluster->now - wait->since : 0;
+    bool has_asked = rivals.asked_time > wait->since || link_get_peer(rivals.asking) == LINK_PEER_OTHER;
+    wait->excused = has_asked ? cluster->now - wait->since : 0;
     wait->sibling = rivals.asking->id;
     return true;
 }
@@ -650,8 +651,11 @@ void election_check(struct cluster *cluster)
     if (replication.primary_lost_data)
         election_announce(cluster, replication.offset, 0);
     election_update_rank(cluster, replication.offset);
-    if (awaits_load) /* that node goes first when the wait ends */
-        election->start_time = MAX(election->start_time, cluster->now + DELAY + DELAY_OF_RANK);
+    if (awaits_load) { /* when the wait ends, that node goes first, and the others keep their order */
+        int64_t turn = cluster->now + DELAY + ((int64_t)election->rank + 1) * DELAY_OF_RANK;
+        election->start_time = MAX(election->start_time, turn);
+        election->wait.loaded = cluster->now;
+    }
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
     else if (awaits_load)

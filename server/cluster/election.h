@@ -9,9 +9,10 @@ struct cluster;
 /* For siblings of a better rank that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
     int64_t since, until;
-    int64_t loaded; /* when one of them was last loading a snapshot */
+    int64_t loaded; /* when they were last held up by a load */
     /* The ms that don't count toward the age of this node's data: the whole wait, if a sibling has
-     * asked a majority in vain. Otherwise the sibling's data would expire before this node's. */
+     * asked a majority in vain, or runs Redis or Valkey, which ask rarely. Otherwise the sibling's
+     * data would expire before this node's. */
     int64_t excused;
     struct node_id sibling; /* the best of them, at `until` */
 };

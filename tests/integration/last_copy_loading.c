@@ -249,3 +249,25 @@ Test(last_copy_loading, outdated_replica_of_an_empty_successor_waits_for_the_for
     cr_assert(node_has_role(outdated, "slave"));
     finish_load_and_lead(former, outdated);
 }
+
+Test(last_copy_loading, replicas_keep_their_order_when_the_awaited_node_dies, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 3, "");
+    struct node *primary = cluster->nodes[0], *worse = cluster->nodes[1],
+                *better = cluster->nodes[2], *best = cluster->nodes[3];
+    fill_and_save(cluster, worse, 3);
+    fill_and_save(cluster, better, 100);
+    fill_and_save(cluster, best, MANY_KEYS);
+    for (int i = 3; i >= 0; i--)
+        node_kill(cluster->nodes[i]);
+    load_slowly(best);
+    node_restart(primary);
+    node_restart(better);
+    node_restart(worse);
+    /* Longer than a replica waits for the election of a sibling. */
+    wait_until(30000, node_info_number(worse, "uptime_in_seconds") > USUAL_WAIT_S + 1);
+    node_kill(best);
+    wait_until(30000, node_in_sync(worse, better) || node_in_sync(better, worse));
+    cr_expect_eq(node_integer(worse, "DBSIZE"), 100);
+    cr_expect_not(node_log_has(worse, "Starting a failover election"), "%s", node_log(worse));
+}
