@@ -97,9 +97,12 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             struct format count;
             char seen[64] = "";
             struct finding_text start = recovery_describe_start(model, i);
-            if (!is_alone || strlen(start.text) > 160) /* an error has no room for more */
-                text_print(start.text, sizeof start.text, "%s, as slotctl check advises",
-                    is_alone ? "recover it" : "recover its shard");
+            if (!is_alone)
+                strcpy(start.text, "recover its shard, as slotctl check advises");
+            else if (strlen(start.text) > 160) /* an error has no room for more */
+                text_print(start.text, sizeof start.text,
+                    "start %s again after you have copied its directory, as slotctl check advises",
+                    finding_node_name(model, i).text);
             if (keys > 0)
                 text_print(
                     seen, sizeof seen, " (it was last seen with %s)", format_keys(&count, keys));
