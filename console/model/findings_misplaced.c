@@ -442,15 +442,14 @@ static void findings_find_uncounted_move(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
         "slotctl can't tell yet whether an earlier slot move has lost keys");
     finding->once = true;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        if (guard_keeps_sent_keys(model->nodes[i])) {
-            finding_advise(finding,
-                "its target has failed, so copy the RDB and append-only files of %s and the other "
-                "nodes in that shard now: until they are rewritten, they may have the last copy of "
-                "the moved keys. Then repair the other findings, and run slotctl check again",
-                finding_node_name(model, i).text);
-            return;
-        }
+    struct finding_text holders = guard_name_keepers_of_sent_keys(model);
+    if (holders.text[0] != '\0') {
+        finding_advise(finding,
+            "its target has failed, so copy the RDB and append-only files of %s now: until they "
+            "are rewritten, they may have the last copy of the moved keys. Then repair the other "
+            "findings, and run slotctl check again",
+            holders.text);
+        return;
     }
     finding_advise(finding, "wait for running migrations, repair the other findings, allow CLUSTER "
                             "COUNTKEYSINSLOT, and make sure that slotctl can write to its state "

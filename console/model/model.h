@@ -150,6 +150,9 @@ bool model_reaches_announced_address(const struct model *model);
  * node. */
 int model_any_node(const struct model *model);
 int model_find_id(const struct model *model, const struct node_id *id);
+/* Whether two nodes are in one shard. True if `other` is MODEL_NOBODY, because a node that has left
+ * the cluster may have been in any. */
+bool model_may_share_shard(const struct model *model, int node, int other);
 /* The same for the node in that line of a view. This is much faster in large clusters. */
 int model_find_line_node(const struct model *model, const struct model_view *view, size_t line);
 int model_find_address(const struct model *model, const struct address *address);

@@ -54,6 +54,13 @@ int model_find_line_node(const struct model *model, const struct model_view *vie
     return model_find_id(model, id);
 }
 
+bool model_may_share_shard(const struct model *model, int node, int other)
+{
+    int shard = model->nodes[node]->shard;
+    return other == MODEL_NOBODY || node == other ||
+           (shard >= 0 && shard == model->nodes[other]->shard);
+}
+
 int model_find_id(const struct model *model, const struct node_id *id)
 {
     size_t low = 0, high = model->by_id != NULL ? model->node_count : 0;

@@ -353,7 +353,7 @@ static bool last_seen_update_pending(
 }
 
 /* Any node of the shard may have files from before the loss, as a former primary does. If the list
- * is full, any shard may have lost keys. */
+ * is full, or the source of a move has been removed, it may be any shard. */
 static void last_seen_mark_nodes(struct model *model, const struct last_seen_losses *losses)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -369,9 +369,10 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
             model->saved_loss = *loss;
         if (loss->is_of_move)
             memcpy(model->move_loss, loss->text, sizeof model->move_loss);
-        for (int n = 0; named != MODEL_NOBODY && n < (int)model->node_count; n++) {
+        for (int n = 0; (named != MODEL_NOBODY || loss->is_of_move) && n < (int)model->node_count;
+             n++) {
             struct model_node *node = model->nodes[n];
-            if (n == named || (node->shard >= 0 && node->shard == model->nodes[named]->shard)) {
+            if (model_may_share_shard(model, n, named)) {
                 node->has_lost_keys = true;
                 node->has_sent_lost_keys |= loss->is_of_move;
             }

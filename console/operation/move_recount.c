@@ -114,15 +114,6 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
     move_recount_later(recount, 0, move_recount_open_next);
 }
 
-static void move_recount_protect_source(const struct move_recount *recount)
-{
-    struct model *model = recount->model;
-    int source = move_recount_find(recount, MOVE_SOURCE);
-    for (int i = 0; source != MODEL_NOBODY && i < (int)model->node_count; i++)
-        if (plan_primary_of(model, i) == plan_primary_of(model, source))
-            model->nodes[i]->has_sent_uncounted_keys = true;
-}
-
 /* A record that can't be counted stops a drain of its source. If its target has failed, it also
  * protects the files of the source's shard, which may have the last copy of the keys. A dismissal
  * counts only if the record had done either by then, and wasn't counted since. */
@@ -136,10 +127,8 @@ static void move_recount_postpone(struct move_recount *recount)
         move_record_save_status(recount->file, record,
             (struct move_status){
                 record->status.is_compared, record->status.unmoved, client_wall_clock() });
-    bool is_dismissed = record->status.refused_at < recount->model->log.dismissed;
-    recount->postponed += !(has_source && is_dismissed);
-    if (!has_source && has_failed && !is_dismissed)
-        move_recount_protect_source(recount);
+    bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
+    recount->postponed += !is_dismissed;
     move_recount_close(recount, false);
 }
 
@@ -545,6 +534,38 @@ static void move_recount_begin_pass(struct move_recount *recount)
     move_recount_open_next(recount);
 }
 
+/* A record that is neither postponed nor compared belongs to a move that is still running. */
+static bool move_recount_endangers_keys(const struct move_recount *recount)
+{
+    const struct model *model = recount->model;
+    const struct move_status *status = &recount->record.status;
+    int target = move_recount_find(recount, MOVE_TARGET);
+    bool is_lost = target != MODEL_NOBODY && model_node_is_lost(model->nodes[target]);
+    if (status->refused_at == 0)
+        return is_lost && !status->is_compared;
+    return status->refused_at >= model->log.dismissed &&
+           (is_lost || move_recount_find_same_target(recount) == NULL);
+}
+
+/* Sets has_sent_uncounted_keys. If the source has been removed, any node may be its successor.
+ * Overwrites the current record. */
+static void move_recount_protect_sources(struct move_recount *recount)
+{
+    struct model *model = recount->model;
+    struct move_record_file *file;
+    char cursor[MOVE_RECORD_NAME_SIZE] = "";
+    for (size_t i = 0; i < model->node_count; i++)
+        model->nodes[i]->has_sent_uncounted_keys = false;
+    while ((file = move_record_open_next(model, true, cursor, &recount->record)) != NULL) {
+        move_record_close(file, false);
+        if (!move_recount_endangers_keys(recount))
+            continue;
+        int source = move_recount_find(recount, MOVE_SOURCE);
+        for (int i = 0; i < (int)model->node_count; i++)
+            model->nodes[i]->has_sent_uncounted_keys |= model_may_share_shard(model, i, source);
+    }
+}
+
 static void move_recount_end_pass(struct move_recount *recount)
 {
     struct model *model = recount->model;
@@ -557,8 +578,7 @@ static void move_recount_end_pass(struct move_recount *recount)
         return;
     }
     model->has_uncounted_move = recount->postponed > 0;
-    for (size_t i = 0; i < model->node_count; i++)
-        model->nodes[i]->has_sent_uncounted_keys &= model->has_uncounted_move;
+    move_recount_protect_sources(recount);
     move_unsaved_update(model);
     move_recount_later(
         recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
@@ -664,5 +684,7 @@ void move_recount_run(struct model *model)
     struct move_recount *recount = move_recount_start(model);
     client_run_until(model_poll_client(model), move_recount_is_done, recount, LIMIT_MS);
     model->has_uncounted_move |= !recount->is_done;
+    if (!recount->is_done)
+        move_recount_protect_sources(recount);
     move_recount_stop(recount);
 }

@@ -435,7 +435,8 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     if (cluster->now - MAX(wait->since, wait->loaded) > rivals.patience)
         return false;
     wait->until = cluster->now;
-    bool has_asked = rivals.asked_time > wait->since || link_get_peer(rivals.asking) == LINK_PEER_OTHER;
+    bool has_asked =
+        rivals.asked_time > wait->since || link_get_peer(rivals.asking) == LINK_PEER_OTHER;
     wait->excused = has_asked ? cluster->now - wait->since : 0;
     wait->sibling = rivals.asking->id;
     return true;

@@ -207,6 +207,52 @@ Test(console_snapshots, a_source_keeps_its_snapshot_if_its_target_has_lost_the_k
     expect_source_to_keep_its_snapshot(true);
 }
 
+/* The source fails, too. Its successor has a snapshot from before the move. */
+Test(console_snapshots, the_successor_of_a_source_keeps_its_snapshot, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, SNAPSHOTS "cluster-replica-no-failover yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
+                *successor = cluster->nodes[2];
+    int port = node_port(successor);
+    const char *id = node_id(source);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[3])), 0);
+    cluster_fill(cluster, "k", 10000);
+    node_expect(target, "OK", "ACL SETUSER default -bgsave");
+    cr_assert_eq(reshard(target, "0-99"), 0, "%s", slotctl_output);
+    wait_until(20000, node_in_sync(successor, source));
+    node_kill(target);
+    node_kill(source);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("repair: before any SAVE, copy the files of each node in the shard"),
+        "%s", slotctl_output);
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    for (int is_forgotten = 0; is_forgotten < 2; is_forgotten++) {
+        cr_expect_eq(slotctl("-p %d --yes config set save '1 1' --at %d", port, port), 1, "%s",
+            slotctl_output);
+        cr_expect(slotctl_printed("--accept-loss"), "%s", slotctl_output);
+        node_try(successor, "CLUSTER FORGET %s", id);
+    }
+}
+
+Test(console_snapshots, a_source_keeps_its_snapshot_while_the_move_awaits_its_target, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, SNAPSHOTS "cluster-replica-no-failover yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[3])), 0);
+    cluster_fill(cluster, "k", 10000);
+    pid_t pid = slotctl_start(scratch_path("out"),
+        scratch_printf("-p %d --yes --move-method keys --rate 100 reshard --to %d --range 0-3999",
+            port, node_port(target)));
+    wait_until(20000, node_calls(target, "restore-asking") > 20);
+    kill(pid, SIGSTOP);
+    node_kill(target);
+    cr_expect(slotctl("-p %d --yes remove %d", port, node_port(cluster->nodes[2])) == 1 &&
+                  slotctl_printed("could overwrite"),
+        "%s", slotctl_output);
+    kill(pid, SIGKILL);
+}
+
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, SNAPSHOTS "rename-command BGSAVE \"\"\n");

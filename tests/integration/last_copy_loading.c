@@ -265,7 +265,7 @@ Test(last_copy_loading, replicas_keep_their_order_when_the_awaited_node_dies, LO
     node_restart(better);
     node_restart(worse);
     /* Longer than a replica waits for the election of a sibling. */
-    wait_until(30000, node_info_number(worse, "uptime_in_seconds") > USUAL_WAIT_S + 1);
+    wait_until(30000, node_info_number(worse, "uptime_in_seconds") > USUAL_WAIT_S + 3);
     node_kill(best);
     wait_until(30000, node_in_sync(worse, better) || node_in_sync(better, worse));
     cr_expect_eq(node_integer(worse, "DBSIZE"), 100);
