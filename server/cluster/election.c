@@ -652,7 +652,7 @@ void election_check(struct cluster *cluster)
     if (replication.primary_lost_data)
         election_announce(cluster, replication.offset, 0);
     election_update_rank(cluster, replication.offset);
-    if (awaits_load) { /* when the wait ends, that node goes first, and the others keep their order */
+    if (awaits_load) { /* afterwards, that node goes first, and the others keep their order */
         int64_t turn = cluster->now + DELAY + ((int64_t)election->rank + 1) * DELAY_OF_RANK;
         election->start_time = MAX(election->start_time, turn);
         election->wait.loaded = cluster->now;
