@@ -391,31 +391,47 @@ static bool election_has_newer_primary(
            cluster->now - primary->offset_time < cluster->config.node_timeout;
 }
 
-/* A sibling that has restarted stands for election only if it sees that the primary has lost its
- * data. It can't see that while the primary is silent, but then no client can write there either. */
-static bool election_has_uninformed_sibling(
-    const struct cluster *cluster, const struct cluster_replication *replication)
+/* On an idle primary, only PINGs advance the offset. */
+static bool election_has_more_writes(const struct cluster_node *node, uint64_t offset)
 {
-    if (!replication->primary_lost_data || !election_is_primary_silent(cluster))
-        return false;
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
-        const struct cluster_node *node = cluster->nodes.items[i];
-        if (node->offset > replication->offset && link_is_up(node) &&
-            !node_has(node, NODE_FAIL | NODE_PFAIL) && election_is_sibling(cluster, node))
-            return true;
-    }
-    return false;
+    enum { PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1, PINGS_MAX = 1024 /* bytes */ };
+    uint64_t lead = node->offset > offset ? node->offset - offset : 0;
+    return lead > PINGS_MAX || lead % PING_BYTES != 0;
 }
 
-/* Only a replica that has nothing but its own files waits. One that has been connected lacks the
- * last writes at most, which doesn't justify an outage. */
-static bool election_awaits_loading_node(
-    const struct cluster *cluster, const struct cluster_replication *replication)
+/* A sibling that has restarted stands for election only if it sees that the primary has lost its
+ * data. It can't see that while the primary is silent, but then no client can write there either.
+ * Pings the primary to find that out in time. */
+static bool election_awaits_uninformed_sibling(
+    struct cluster *cluster, const struct cluster_replication *replication)
 {
-    return replication->age < 0 && !election_is_urgent(cluster, replication) &&
-           (health_is_newer_node_loading(cluster) ||
-               election_has_newer_primary(cluster, replication) ||
-               election_has_uninformed_sibling(cluster, replication));
+    const struct cluster_node *primary = cluster->myself->primary;
+    bool found = false;
+    for (size_t i = 0; replication->primary_lost_data && i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        found |= election_has_more_writes(node, replication->offset) && link_is_up(node) &&
+                 !node_has(node, NODE_FAIL | NODE_PFAIL) && election_is_sibling(cluster, node);
+    }
+    if (found && link_is_up(primary) && primary->ping_sent == 0 &&
+        cluster->now - primary->data_received >= UNANSWERED)
+        outgoing_ping(cluster, primary->link, MESSAGE_PING);
+    return found && election_is_primary_silent(cluster);
+}
+
+/* The reason to wait for a node with newer data; or NULL. Only a replica that has nothing but its
+ * own files waits. One that has been connected lacks the last writes at most, which doesn't justify
+ * an outage. */
+static const char *election_await_newer_node(
+    struct cluster *cluster, const struct cluster_replication *replication)
+{
+    if (replication->age >= 0 || election_is_urgent(cluster, replication))
+        return NULL;
+    if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))
+        return "Waiting for a node that is starting with newer data.";
+    if (election_awaits_uninformed_sibling(cluster, replication))
+        return "The master doesn't answer, and another replica has newer data. Start the master, "
+               "or promote that replica; slotctl check shows how.";
+    return NULL;
 }
 
 /* When the best sibling stops asking, the others take their turns in order. */
@@ -631,8 +647,8 @@ void election_check(struct cluster *cluster)
     }
     election_repeat_fail(cluster, replication.offset);
     bool yields = election_yields(cluster, &replication);
-    bool awaits_load = election_awaits_loading_node(cluster, &replication);
-    election->requested &= !yields && !awaits_load; /* votes in flight don't count any more */
+    const char *awaits_newer = election_await_newer_node(cluster, &replication);
+    election->requested &= !yields && !awaits_newer; /* votes in flight don't count any more */
     /* In a pause between two elections, a primary without its data would begin to serve clients,
      * and a sibling with less data would ask for votes. */
     if (cluster->now - election->start_time >
@@ -652,15 +668,15 @@ void election_check(struct cluster *cluster)
     if (replication.primary_lost_data)
         election_announce(cluster, replication.offset, 0);
     election_update_rank(cluster, replication.offset);
-    if (awaits_load) { /* afterwards, that node goes first, and the others keep their order */
+    if (awaits_newer) { /* afterwards, that node goes first, and the others keep their order */
         int64_t turn = cluster->now + DELAY + ((int64_t)election->rank + 1) * DELAY_OF_RANK;
         election->start_time = MAX(election->start_time, turn);
         election->wait.loaded = cluster->now;
     }
     if (yields)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
-    else if (awaits_load)
-        election_log_reason(cluster, "Waiting for a node that is starting with newer data.");
+    else if (awaits_newer)
+        election_log_reason(cluster, awaits_newer);
     else if (election_awaits_sibling(cluster))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&

@@ -134,7 +134,7 @@ static bool health_is_in_shard(const struct cluster *cluster, const struct clust
 /* More keys alone may come from an older file. A higher offset alone may be due to PINGs, and
  * wouldn't let a restarted replica take over (replication/lost_data.c). The offset of a former
  * primary may include writes that the shard has abandoned, so a replica waits for it only if the
- * current primary has lost all its data. */
+ * current primary has lost data. */
 static bool health_should_await_load(const struct cluster *cluster, const struct cluster_node *node)
 {
     const struct load *load = &node->load;
@@ -145,9 +145,8 @@ static bool health_should_await_load(const struct cluster *cluster, const struct
         return has_more && health_is_in_shard(cluster, node) &&
                (own.is_empty || own.loaded_offset < load->offset);
     const struct cluster_node *primary = cluster->myself->primary;
-    bool is_primary_empty = own.primary_lost_data && primary != NULL && primary->offset == 0;
     bool is_sibling =
-        (load->is_replica || is_primary_empty) &&
+        (load->is_replica || own.primary_lost_data) &&
         ((primary != NULL && node->primary == primary) || health_is_in_shard(cluster, node));
     return has_more && (node == primary || is_sibling) && own.offset < load->offset;
 }

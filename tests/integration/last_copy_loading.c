@@ -129,9 +129,9 @@ Test(last_copy_loading, outdated_replica_waits_for_a_sibling_that_loads_its_aof,
 }
 
 /* The sibling never learns that the primary was empty, so it doesn't stand for election. */
-Test(last_copy_loading, outdated_replica_still_waits_if_the_empty_primary_dies, LONG_TEST)
+static void expect_wait_without_primary(bool hangs)
 {
-    struct cluster *cluster = cluster_start(3, 2, "");
+    struct cluster *cluster = cluster_start(3, 2, "%s", hangs ? long_timeout : "");
     struct node *primary = cluster->nodes[0], *outdated = cluster->nodes[3],
                 *sibling = cluster->nodes[4];
     fill_and_save(cluster, outdated, 3);
@@ -143,14 +143,24 @@ Test(last_copy_loading, outdated_replica_still_waits_if_the_empty_primary_dies, 
     node_restart(primary);
     node_restart(outdated);
     wait_until(30000, node_log_has(outdated, "starting with newer data"));
-    node_kill(primary);
+    (hangs ? node_pause : node_kill)(primary);
     node_expect(sibling, "OK", "CONFIG SET key-load-delay 0");
-    wait_until(30000, node_log_has(sibling, "Disconnected from master for longer"));
+    wait_until(30000, node_log_has(outdated, "promote that replica"));
     int64_t uptime = node_info_number(outdated, "uptime_in_seconds");
     wait_until(20000, node_info_number(outdated, "uptime_in_seconds") >= uptime + USUAL_WAIT_S);
     cr_assert(node_has_role(outdated, "slave"));
-    node_restart(primary);
+    (hangs ? node_resume : node_restart)(primary);
     finish_load_and_lead(sibling, outdated);
+}
+
+Test(last_copy_loading, outdated_replica_still_waits_if_the_empty_primary_dies, LONG_TEST)
+{
+    expect_wait_without_primary(false);
+}
+
+Test(last_copy_loading, outdated_replica_still_waits_if_the_empty_primary_hangs, LONG_TEST)
+{
+    expect_wait_without_primary(true);
 }
 
 /* The file of the primary has keys that were deleted later. */
