@@ -3,6 +3,7 @@
 #include "console/cli/cli_findings.h"
 #include "console/cli/resume.h"
 #include "console/client/client.h"
+#include "console/model/guard.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/model/verdict.h"
@@ -45,7 +46,7 @@ static struct finding_text check_describe_slots(const struct model *model)
 static bool check_dismiss(struct cli *cli)
 {
     int64_t now = client_wall_clock();
-    struct model *model = cli_model(cli);
+    struct model *model = cli_model_with_losses(cli);
     if (model == NULL)
         return false;
     for (unsigned i = 0; i < model->log.loss_count; i++)
@@ -61,6 +62,9 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (arguments->values[CHECK_DISMISS] != NULL && !check_dismiss(cli))
         return CLI_NO_CONNECTION;
+    struct finding_text protected = { "" };
+    if (arguments->values[CHECK_DISMISS] != NULL)
+    protected = guard_name_keepers_of_sent_keys(cli->model);
     bool quiet = arguments->values[CHECK_QUIET] != NULL;
     bool hot_keys = arguments->values[CHECK_HOT_KEYS] != NULL;
     struct model *model = cli_find_all(cli, hot_keys, quiet);
@@ -70,6 +74,11 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was dismissed, because slotctl can't write to its state directory "
             "($XDG_STATE_HOME/slotctl or ~/.local/state/slotctl)");
+    if (protected.text[0] != '\0' && guard_name_keepers_of_sent_keys(model).text[0] == '\0')
+        cli_announce(cli,
+            "slotctl no longer protects the files of %s. They may have the last copy of moved "
+            "keys, so copy them now if you haven't",
+            protected.text);
     cli_findings_confirm(cli);
     bool silent = quiet && !(hot_keys && check_has_load_to_report(model));
     int code = cli_findings_exit(cli, silent);

@@ -16,10 +16,9 @@ int guard_primary_of(const struct model *model, int node)
 
 /* --- keys in a file that wasn't loaded --- */
 
-static bool guard_keeps_uncounted_keys(const struct model_node *node)
+static bool guard_may_have_uncounted_keys(const struct model_node *node)
 {
-    return node->has_sent_uncounted_keys && finding_has_figures(node) &&
-           model_node_saving(node) != MODEL_SAVES_NOTHING;
+    return node->has_sent_uncounted_keys && model_node_saving(node) != MODEL_SAVES_NOTHING;
 }
 
 struct finding_text guard_name_keepers_of_sent_keys(const struct model *model)
@@ -28,8 +27,7 @@ struct finding_text guard_name_keepers_of_sent_keys(const struct model *model)
     int first = MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (!guard_keeps_uncounted_keys(node) &&
-            !(node->has_sent_lost_keys && finding_has_figures(node)))
+        if (!node->has_sent_lost_keys && !guard_may_have_uncounted_keys(node))
             continue;
         first = first != MODEL_NOBODY ? first : i;
         if (!model_may_share_shard(model, i, first))
@@ -52,7 +50,7 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
             "operation could overwrite these files. Copy the RDB and append-only files of each "
             "node in the shard, and then run slotctl check --dismiss",
             finding_node_name(model, index).text);
-    if (guard_keeps_uncounted_keys(node))
+    if (guard_may_have_uncounted_keys(node) && finding_has_figures(node))
         return error_set(error,
             "the target of a slot move has failed, so the files of %s may have the last copy of "
             "the moved keys. This operation could overwrite these files. First recover the target "

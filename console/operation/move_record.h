@@ -24,8 +24,9 @@ struct move_stats {
 
 struct move_status {
     /* The record was kept after a comparison without a loss, and has the counts of that time. */
-    int32_t is_compared;
-    int32_t unmoved;    /* slots that the source still had then */
+    int16_t is_compared;
+    int16_t has_stopped_drain; /* at refused_at */
+    int32_t unmoved;           /* slots that the source still had then */
     int64_t refused_at; /* since when it stops operations, see move_recount_postpone; Unix ms */
 };
 

@@ -10,6 +10,7 @@
  * It is compared again before the last slot leaves, and whenever its target has changed. Any record
  * is also kept until its target has saved (move_unsaved.h). */
 #include "console/operation/move_recount.h"
+#include "common/crc64.h"
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -31,6 +32,7 @@
 
 enum {
     POLL_MS = 5,
+    WATCH_MS = 500, /* between passes, for nodes that fail */
     REPEAT_MS = 5000,
     BACKOFF_MS = 60000, /* after a pass that has counted keys */
     LIMIT_MS = 60000,
@@ -42,6 +44,8 @@ struct move_recount {
     void (*next)(struct move_recount *recount);
     uint64_t rounds;
     char cursor[MOVE_RECORD_NAME_SIZE];
+    uint64_t nodes_digest;             /* at the start of the pass */
+    int64_t next_pass_at;              /* client_now() */
     unsigned postponed;                /* records */
     bool has_counted;                  /* in this pass over the records */
     bool is_done;                      /* with a pass, and the next one has not begun */
@@ -116,17 +120,20 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
 
 /* A record that can't be counted stops a drain of its source. If its target has failed, it also
  * protects the files of the source's shard, which may have the last copy of the keys. A dismissal
- * counts only if the record had done either by then, and wasn't counted since. */
+ * ends only what the record had begun by then, and only until it has been counted. */
 static void move_recount_postpone(struct move_recount *recount)
 {
     struct move_record *record = &recount->record;
     const struct model_node *target = move_recount_find_same_target(recount);
     bool has_source = move_recount_has_source(recount);
     bool has_failed = target == NULL || model_node_is_lost(target);
-    if ((has_source || has_failed) && record->status.refused_at == 0)
-        move_record_save_status(recount->file, record,
-            (struct move_status){
-                record->status.is_compared, record->status.unmoved, client_wall_clock() });
+    struct move_status status = record->status;
+    if (status.refused_at == 0 ? has_source || has_failed
+                               : has_source && !status.has_stopped_drain) {
+        status.has_stopped_drain = has_source;
+        status.refused_at = client_wall_clock();
+        move_record_save_status(recount->file, record, status);
+    }
     bool is_dismissed = has_source && record->status.refused_at < recount->model->log.dismissed;
     recount->postponed += !is_dismissed;
     move_recount_close(recount, false);
@@ -526,12 +533,32 @@ static void move_recount_count(struct move_recount *recount)
         model_key_count_start(recount->model, &slots, false, move_recount_on_keys, recount);
 }
 
+/* Changes when a node fails, returns or restarts. */
+static uint64_t move_recount_digest_nodes(const struct model *model)
+{
+    uint64_t digest = 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (!model_node_is_lost(model->nodes[i]))
+            digest ^= crc64(0, model->nodes[i]->run_id, strlen(model->nodes[i]->run_id));
+    return digest;
+}
+
 static void move_recount_begin_pass(struct move_recount *recount)
 {
+    recount->nodes_digest = move_recount_digest_nodes(recount->model);
     recount->cursor[0] = '\0';
     recount->postponed = 0;
     recount->is_done = recount->has_counted = false;
     move_recount_open_next(recount);
+}
+
+static void move_recount_await_pass(struct move_recount *recount)
+{
+    if (client_now() >= recount->next_pass_at ||
+        move_recount_digest_nodes(recount->model) != recount->nodes_digest)
+        move_recount_begin_pass(recount);
+    else
+        move_recount_later(recount, WATCH_MS, move_recount_await_pass);
 }
 
 /* A record that is neither postponed nor compared belongs to a move that is still running. */
@@ -580,8 +607,8 @@ static void move_recount_end_pass(struct move_recount *recount)
     model->has_uncounted_move = recount->postponed > 0;
     move_recount_protect_sources(recount);
     move_unsaved_update(model);
-    move_recount_later(
-        recount, recount->has_counted ? BACKOFF_MS : REPEAT_MS, move_recount_begin_pass);
+    recount->next_pass_at = client_now() + (recount->has_counted ? BACKOFF_MS : REPEAT_MS);
+    move_recount_later(recount, WATCH_MS, move_recount_await_pass);
 }
 
 static bool move_recount_is_of_source(const struct move_recount *recount)

@@ -193,6 +193,7 @@ static void expect_source_to_keep_its_snapshot(bool target_returns)
         slotctl("-p %d check", port);
         cr_expect(slotctl_printed("its target has failed, so copy"), "%s", slotctl_output);
         slotctl("-p %d check --dismiss", port);
+        cr_expect(slotctl_printed("no longer protects the files"), "%s", slotctl_output);
         cr_expect_eq(slotctl("%s", remove), 0, "%s", slotctl_output);
     }
 }
@@ -226,6 +227,8 @@ Test(console_snapshots, the_successor_of_a_source_keeps_its_snapshot, CASE_TEST)
     cr_expect(slotctl_printed("repair: before any SAVE, copy the files of each node in the shard"),
         "%s", slotctl_output);
     node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("keys that were moved to another shard"), "%s", slotctl_output);
     for (int is_forgotten = 0; is_forgotten < 2; is_forgotten++) {
         cr_expect_eq(slotctl("-p %d --yes config set save '1 1' --at %d", port, port), 1, "%s",
             slotctl_output);
@@ -251,6 +254,22 @@ Test(console_snapshots, a_source_keeps_its_snapshot_while_the_move_awaits_its_ta
                   slotctl_printed("could overwrite"),
         "%s", slotctl_output);
     kill(pid, SIGKILL);
+}
+
+Test(console_snapshots, a_dismissal_does_not_permit_a_drain_that_was_never_refused, LONG_TEST)
+{
+    struct cluster *cluster = start_uneven(3);
+    cluster_fill(cluster, "k", 10000);
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET cluster-require-full-coverage no");
+    node_expect(cluster->nodes[1], "OK", "ACL SETUSER default -bgsave");
+    cr_assert_eq(reshard(cluster->nodes[1], "0-9"), 0, "%s", slotctl_output);
+    node_kill(cluster->nodes[1]);
+    wait_until(20000, cluster_sees(cluster->nodes[0], cluster->nodes[1], "fail"));
+    slotctl("-p %d check", cluster_first_port(cluster));
+    slotctl("-p %d check --dismiss", cluster_first_port(cluster));
+    cr_expect(reshard(cluster->nodes[2], "10-19") == 1 && slotctl_printed("before its last slot"),
+        "%s", slotctl_output);
 }
 
 Test(console_snapshots, a_move_continues_if_bgsave_is_disabled, CASE_TEST)
