@@ -207,8 +207,8 @@ Test(last_copy_loading, former_primary_waits_for_its_loading_successor, LONG_TES
     fill_and_save(cluster, successor, 3);
     node_expect(former, "OK", "SAVE");
     node_kill(former);
-    wait_until(30000, node_has_role(successor, "master") && cluster_agrees_on_owners(cluster) &&
-                          strcmp(node_text(successor, "SET {06S}0 v"), "OK") == 0);
+    wait_until(30000, strcmp(node_text(successor, "SET {06S}0 v"), "OK") == 0 &&
+                          cluster_agrees_on_owners(cluster));
     cluster_fill(cluster, "{06S}", MANY_KEYS);
     node_expect(successor, "OK", "SAVE");
     node_kill(successor);
