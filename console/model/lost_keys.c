@@ -5,6 +5,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/lost_keys_evidence.h"
 #include "console/model/recovery.h"
 #include <math.h>
@@ -257,6 +258,8 @@ int64_t lost_keys_count_pending(const struct model *model, const struct model_sh
 
 void lost_keys_dismiss(struct model *model, int64_t wall)
 {
-    model_log_add(
-        &model->log, wall, MODEL_EVENT_KEYS_LOST, MODEL_GOOD, "lost keys: dismissed by a user");
+    struct finding_text keepers = guard_name_keepers_of_sent_keys(model);
+    model_log_add(&model->log, wall, MODEL_EVENT_KEYS_LOST, MODEL_GOOD,
+        "lost keys: dismissed by a user%s%s",
+        keepers.text[0] != '\0' ? "; slotctl may now overwrite the files of " : "", keepers.text);
 }

@@ -459,15 +459,16 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     };
     if (node->contact == MODEL_NO_ANSWER || model_node_responds(node))
         return (struct finding_text){ "it is running, so follow the advice of slotctl check" };
-    if (node->has_sent_uncounted_keys || node->has_sent_lost_keys)
-        return (
-            struct finding_text){ "start it again only after you have copied its files: they may "
-                                  "have the last copy of keys that were moved to another shard" };
+    bool may_have_moved_keys = node->has_sent_uncounted_keys || node->has_sent_lost_keys;
+    if (may_have_moved_keys)
+        text_print(text.text, sizeof text.text,
+            "start it again only after you have copied its files: they may have the last copy of "
+            "keys that were moved to another shard");
     if (primary == MODEL_NOBODY)
         return text;
     if (recovery_is_covered(model, index, primary) ||
         (node->replica && !recovery_may_have_data(model, node)))
-        return (struct finding_text){ "start it again" };
+        return may_have_moved_keys ? text : (struct finding_text){ "start it again" };
     const char *why = recovery_explain_lack(model, index, primary);
     if (why != NULL)
         text_print(text.text, sizeof text.text,

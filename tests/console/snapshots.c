@@ -228,7 +228,7 @@ Test(console_snapshots, the_successor_of_a_source_keeps_its_snapshot, CASE_TEST)
         "%s", slotctl_output);
     node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
     slotctl("-p %d check", port);
-    cr_expect(slotctl_printed("keys that were moved to another shard"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("start it again only after you have copied"), "%s", slotctl_output);
     for (int is_forgotten = 0; is_forgotten < 2; is_forgotten++) {
         cr_expect_eq(slotctl("-p %d --yes config set save '1 1' --at %d", port, port), 1, "%s",
             slotctl_output);
