@@ -62,9 +62,9 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (arguments->values[CHECK_DISMISS] != NULL && !check_dismiss(cli))
         return CLI_NO_CONNECTION;
-    struct finding_text keepers = { "" };
+    struct finding_text holders = { "" };
     if (arguments->values[CHECK_DISMISS] != NULL)
-        keepers = guard_name_keepers_of_sent_keys(cli->model);
+        holders = guard_name_protected_nodes(cli->model);
     bool quiet = arguments->values[CHECK_QUIET] != NULL;
     bool hot_keys = arguments->values[CHECK_HOT_KEYS] != NULL;
     struct model *model = cli_find_all(cli, hot_keys, quiet);
@@ -74,11 +74,11 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was dismissed, because slotctl can't write to its state directory "
             "($XDG_STATE_HOME/slotctl or ~/.local/state/slotctl)");
-    if (keepers.text[0] != '\0' && guard_name_keepers_of_sent_keys(model).text[0] == '\0')
+    if (holders.text[0] != '\0' && guard_name_protected_nodes(model).text[0] == '\0')
         cli_announce(cli,
             "slotctl no longer protects the files of %s. They may have the last copy of moved "
             "keys, so copy them now if you haven't",
-            keepers.text);
+            holders.text);
     cli_findings_confirm(cli);
     bool silent = quiet && !(hot_keys && check_has_load_to_report(model));
     int code = cli_findings_exit(cli, silent);

@@ -354,8 +354,8 @@ static void findings_look_for_all(const struct model *model, struct findings *fi
 /* Many kinds of advice have a node save its keys, which overwrites its RDB file. */
 static void findings_protect_files(const struct model *model, struct findings *found)
 {
-    struct finding_text keepers = guard_name_keepers_of_sent_keys(model);
-    for (size_t i = 0; keepers.text[0] != '\0' && i < found->total; i++) {
+    struct finding_text holders = guard_name_protected_nodes(model);
+    for (size_t i = 0; holders.text[0] != '\0' && i < found->total; i++) {
         struct finding *finding = found->items[i];
         char then[sizeof finding->advice];
         if (strstr(finding->advice, "un SAVE") == NULL)
@@ -364,7 +364,7 @@ static void findings_protect_files(const struct model *model, struct findings *f
         finding_advise(finding,
             "before any SAVE, copy the files of %s, which may have the last copy of moved keys. "
             "Then %s",
-            keepers.text, then);
+            holders.text, then);
     }
 }
 

@@ -442,12 +442,12 @@ static void findings_find_uncounted_move(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
         "slotctl can't tell yet whether an earlier slot move has lost keys");
     finding->once = true;
-    struct finding_text holders = guard_name_keepers_of_sent_keys(model);
+    struct finding_text holders = guard_name_protected_nodes(model);
     if (holders.text[0] != '\0') {
         finding_advise(finding,
-            "its target has failed, so copy the RDB and append-only files of %s now: until they "
-            "are rewritten, they may have the last copy of the moved keys. Then repair the other "
-            "findings, and run slotctl check again",
+            "the target of that move has failed, so copy the RDB and append-only files of %s now. "
+            "Until they are rewritten, they may contain the last copy of the moved keys. Then "
+            "repair the other findings, and run slotctl check again",
             holders.text);
         return;
     }

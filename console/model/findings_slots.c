@@ -285,9 +285,9 @@ static void findings_advise_saving_source(
     memcpy(then, finding->advice, sizeof then);
     finding_advise(finding,
         "an atomic migration from %s has failed. If %s was its target, first copy the files of the "
-        "source, which may have the only copy of keys that were moved earlier. Next, stop its "
-        "clients, run SAVE there, and copy the new RDB file, too: the target can still claim the "
-        "slots, and the source then deletes its newer keys. Then %s",
+        "source, which may contain the only copy of keys that were moved earlier. Next, stop the "
+        "source's clients, run SAVE on it, and copy the new RDB file as well, because the source "
+        "deletes its newer keys if the restarted target claims the slots. Then %s",
         finding_node_name(model, source).text, finding->name, then);
 }
 

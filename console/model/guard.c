@@ -21,7 +21,7 @@ static bool guard_may_have_uncounted_keys(const struct model_node *node)
     return node->has_sent_uncounted_keys && model_node_saving(node) != MODEL_SAVES_NOTHING;
 }
 
-struct finding_text guard_name_keepers_of_sent_keys(const struct model *model)
+struct finding_text guard_name_protected_nodes(const struct model *model)
 {
     struct finding_text text = { "" };
     int first = MODEL_NOBODY;
@@ -52,10 +52,10 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
             finding_node_name(model, index).text);
     if (guard_may_have_uncounted_keys(node) && finding_has_figures(node))
         return error_set(error,
-            "the target of a slot move has failed, so the files of %s may have the last copy of "
-            "the moved keys. This operation could overwrite these files. First recover the target "
-            "as slotctl check advises; or copy the RDB and append-only files of each node in the "
-            "shard, and run slotctl check --dismiss",
+            "the target of a slot move has failed, so the files of %s may contain the last copy "
+            "of the moved keys. This operation could overwrite them. First recover the target (see "
+            "slotctl check). To proceed without it, copy the RDB and append-only files of each "
+            "node in the shard, and then run slotctl check --dismiss",
             finding_node_name(model, index).text);
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,

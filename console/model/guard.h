@@ -82,7 +82,7 @@ bool guard_check_other_members(
 
 /* The nodes whose files may have the last copy of keys that a slot move has lost, or has sent to a
  * target that has failed: "each node in the shard of 7001". Empty: there are none. */
-struct finding_text guard_name_keepers_of_sent_keys(const struct model *model);
+struct finding_text guard_name_protected_nodes(const struct model *model);
 /* Whether the node may write its RDB file. It may not while that file may have keys that its shard
  * has lost, or has moved to a node that has failed. guard_permits includes this. */
 bool guard_check_save(const struct model *model, int node, struct error *error);

@@ -258,8 +258,8 @@ int64_t lost_keys_count_pending(const struct model *model, const struct model_sh
 
 void lost_keys_dismiss(struct model *model, int64_t wall)
 {
-    struct finding_text keepers = guard_name_keepers_of_sent_keys(model);
+    struct finding_text holders = guard_name_protected_nodes(model);
     model_log_add(&model->log, wall, MODEL_EVENT_KEYS_LOST, MODEL_GOOD,
         "lost keys: dismissed by a user%s%s",
-        keepers.text[0] != '\0' ? "; slotctl may now overwrite the files of " : "", keepers.text);
+        holders.text[0] != '\0' ? "; slotctl no longer protects the files of " : "", holders.text);
 }

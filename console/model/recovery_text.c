@@ -462,8 +462,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     bool may_have_moved_keys = node->has_sent_uncounted_keys || node->has_sent_lost_keys;
     if (may_have_moved_keys)
         text_print(text.text, sizeof text.text,
-            "start it again only after you have copied its files: they may have the last copy of "
-            "keys that were moved to another shard");
+            "start it again only after you have copied its files: they may contain the last copy "
+            "of keys that were moved to another shard");
     if (primary == MODEL_NOBODY)
         return text;
     if (recovery_is_covered(model, index, primary) ||

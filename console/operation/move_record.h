@@ -25,9 +25,9 @@ struct move_stats {
 struct move_status {
     /* The record was kept after a comparison without a loss, and has the counts of that time. */
     int16_t is_compared;
-    int16_t has_stopped_drain; /* at refused_at */
+    int16_t has_stopped_drain; /* refused_at is when it stopped a drain */
     int32_t unmoved;           /* slots that the source still had then */
-    int64_t refused_at; /* since when it stops operations, see move_recount_postpone; Unix ms */
+    int64_t refused_at; /* when it began to block operations (move_recount_postpone); Unix ms */
 };
 
 /* This is also the format of the file, which never leaves the machine. */

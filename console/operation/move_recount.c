@@ -32,7 +32,7 @@
 
 enum {
     POLL_MS = 5,
-    WATCH_MS = 500, /* between passes, for nodes that fail */
+    WATCH_MS = 500, /* how often failed nodes are looked for between passes */
     REPEAT_MS = 5000,
     BACKOFF_MS = 60000, /* after a pass that has counted keys */
     LIMIT_MS = 60000,
@@ -120,7 +120,7 @@ static void move_recount_close(struct move_recount *recount, bool is_settled)
 
 /* A record that can't be counted stops a drain of its source. If its target has failed, it also
  * protects the files of the source's shard, which may have the last copy of the keys. A dismissal
- * ends only what the record had begun by then, and only until it has been counted. */
+ * lifts only a restriction that was already in force. A new count starts over. */
 static void move_recount_postpone(struct move_recount *recount)
 {
     struct move_record *record = &recount->record;

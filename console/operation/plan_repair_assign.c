@@ -98,10 +98,10 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             char seen[64] = "";
             struct finding_text start = recovery_describe_start(model, i);
             if (!is_alone)
-                strcpy(start.text, "recover its shard, as slotctl check advises");
+                strcpy(start.text, "recover its shard (see slotctl check)");
             else if (strlen(start.text) > 160) /* an error has no room for more */
                 text_print(start.text, sizeof start.text,
-                    "start %s again after you have copied its directory, as slotctl check advises",
+                    "start %s again after you have copied its directory (see slotctl check)",
                     finding_node_name(model, i).text);
             if (keys > 0)
                 text_print(

@@ -248,7 +248,7 @@ bool step_move_is_cluster_down(const char *error)
 
 const char step_move_in_migration[] =
     "it is part of a running atomic slot migration. Wait until it finishes. If slotctl status "
-    "shows none, Redis has kept a failed one: run CLUSTER MIGRATION CANCEL ALL on the node";
+    "shows none, the node still lists a failed one: run CLUSTER MIGRATION CANCEL ALL there";
 
 /* Puts errors in the user's terms: refusals of SETSLOT, and OOM. */
 static const char *step_move_explain(const char *error)

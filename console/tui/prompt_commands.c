@@ -333,7 +333,7 @@ const struct prompt_command prompt_commands[] = {
     { "output", .usage = "", .summary = "shows the output of the last command again",
         .run = prompt_run_output },
     { "dismiss", .usage = "",
-        .summary = "dismisses lost keys, and allows overwriting files that may have them",
+        .summary = "dismisses reports of lost keys, and stops protecting old data files",
         .run = prompt_run_dismiss },
     { "help", .usage = "", .summary = "shows all keys and commands", .run = prompt_run_help },
     { "quit", .usage = "", .summary = "quits the dashboard", .run = prompt_run_quit },

@@ -427,7 +427,7 @@ static const char *election_await_newer_node(
     if (replication->age >= 0 || election_is_urgent(cluster, replication))
         return NULL;
     if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))
-        return "Waiting for a node that is starting with newer data.";
+        return "Waiting for a restarted node that has newer data.";
     if (election_awaits_uninformed_sibling(cluster, replication))
         return "The master doesn't answer, and another replica has newer data. Start the master, "
                "or promote that replica; slotctl check shows how.";

@@ -9,7 +9,7 @@ struct cluster;
 /* For siblings of a better rank that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
     int64_t since, until;
-    int64_t loaded; /* when they were last held up by a load */
+    int64_t loaded; /* when they last waited for data to be loaded */
     /* The ms that don't count toward the age of this node's data: the whole wait, if a sibling has
      * asked a majority in vain, or runs Redis or Valkey, which ask rarely. Otherwise the sibling's
      * data would expire before this node's. */

@@ -16,7 +16,7 @@ struct health {
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
     int64_t empty_delay_end; /* an empty primary may wait for its replicas until then */
     int64_t sync_delay_end;  /* it sends no snapshots until then */
-    int64_t loading_end;     /* no node has a later load.end */
+    int64_t loading_end;     /* an upper bound for load.end of all nodes */
     bool delays_syncs;       /* as of the last check */
     bool was_replica;        /* at some time since the start */
     bool had_replicas;       /* at the start, its shard had other nodes */

@@ -63,7 +63,7 @@ struct aof_loader {
      * was interrupted only if all that follows MULTI could belong to it. May be NULL. */
     bool (*knows)(struct bytes name);
     /* Reports the progress in bytes periodically. offset: the replication offset of the last write
-     * so far; 0: the files have named none. May be NULL. */
+     * so far; 0: not known. May be NULL. */
     void (*progress)(void *context, int64_t done, int64_t total, int64_t offset);
 };
 

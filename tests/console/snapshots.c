@@ -191,7 +191,8 @@ static void expect_source_to_keep_its_snapshot(bool target_returns)
     cr_expect_eq(node_info_number(source, "rdb_saves"), 1, "%s", slotctl_output);
     if (!target_returns) {
         slotctl("-p %d check", port);
-        cr_expect(slotctl_printed("its target has failed, so copy"), "%s", slotctl_output);
+        cr_expect(
+            slotctl_printed("the target of that move has failed, so copy"), "%s", slotctl_output);
         slotctl("-p %d check --dismiss", port);
         cr_expect(slotctl_printed("no longer protects the files"), "%s", slotctl_output);
         cr_expect_eq(slotctl("%s", remove), 0, "%s", slotctl_output);

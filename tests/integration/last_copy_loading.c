@@ -142,7 +142,7 @@ static void expect_wait_without_primary(bool hangs)
     load_slowly(sibling);
     node_restart(primary);
     node_restart(outdated);
-    wait_until(30000, node_log_has(outdated, "starting with newer data"));
+    wait_until(30000, node_log_has(outdated, "restarted node that has newer data"));
     (hangs ? node_pause : node_kill)(primary);
     node_expect(sibling, "OK", "CONFIG SET key-load-delay 0");
     wait_until(30000, node_log_has(outdated, "promote that replica"));
@@ -214,8 +214,8 @@ Test(last_copy_loading, former_primary_waits_for_its_loading_successor, LONG_TES
     node_kill(successor);
     load_slowly(successor);
     node_restart(former);
-    wait_until(30000,
-        node_log_has(former, "starting with newer data") || node_log_has(former, "election won"));
+    wait_until(30000, node_log_has(former, "restarted node that has newer data") ||
+                          node_log_has(former, "election won"));
     cr_expect(node_has_role(former, "slave"));
     node_kill(successor);
 }
@@ -234,7 +234,7 @@ Test(last_copy_loading, a_sibling_that_has_loaded_more_hears_of_the_failure, LON
     node_kill(primary);
     load_slowly(sibling);
     node_restart(outdated);
-    wait_until(30000, node_log_has(outdated, "starting with newer data"));
+    wait_until(30000, node_log_has(outdated, "restarted node that has newer data"));
     finish_load_and_lead(sibling, outdated);
 }
 

@@ -1026,7 +1026,7 @@ Test(console_repairs, slots_without_owner_are_no_reason_to_start_a_primary_that_
     fake_cluster_silence(model, 7001);
     expect_plan_refused(
         plan_repair(model, fake_cluster_finding(model, "slots-without-owner"), NULL, &plan, &error),
-        &error, "First recover its shard, as slotctl check advises");
+        &error, "First recover its shard (see slotctl check)");
 }
 
 Test(console_repairs, of_replicas_that_follow_each_other_the_fuller_one_is_named)
