@@ -1,5 +1,6 @@
 #include "console/model/guard.h"
 
+#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/clocks.h"
 #include "console/model/format.h"
@@ -359,7 +360,7 @@ static bool guard_is_contained(const struct model_node *node, const struct model
                      : strcmp(own->replid, its->replid2) == 0 ? its->second_offset - 1
                                                               : -1;
     return (offset >= 0 && offset >= own->second_offset - 1 && own->offset < own->second_offset) ||
-           (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + RECOVERY_PING_BYTES);
+           (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + HEARTBEAT_BYTES);
 }
 
 /* The same for slotd with an append-only file, which names its position in the stream. */

@@ -8,6 +8,7 @@
  * next. Each is saved with the node that has it, and is compared by itself. */
 #include "console/model/lost_keys.h"
 
+#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -102,7 +103,7 @@ static bool lost_keys_has_later_writes(
 {
     int64_t bytes = replica->offset - primary->offset;
     return replica->keys > primary->keys || (strcmp(replica->replid, primary->replid) == 0 &&
-                                                bytes > 0 && bytes % RECOVERY_PING_BYTES != 0);
+                                                bytes > 0 && bytes % HEARTBEAT_BYTES != 0);
 }
 
 /* Redis and Valkey replicas report no average TTL. A wrong guess causes a warning at worst. And a
@@ -436,7 +437,7 @@ static int64_t lost_keys_count_missed(
     if (seen->replid[0] != '\0' && strcmp(own->loaded_replid, seen->replid) == 0 &&
         own->second_offset == own->loaded_offset + 1)
         shared = own->loaded_offset;
-    return shared < 0 || shared > seen->offset || recovery_may_be_pings(seen->offset - shared)
+    return shared < 0 || shared > seen->offset || heartbeat_may_explain(seen->offset - shared)
                ? 0
                : seen->offset - shared;
 }

@@ -1,5 +1,6 @@
 #include "console/model/recovery.h"
 
+#include "common/heartbeat.h"
 #include "console/model/capacity.h"
 #include "console/model/clocks.h"
 #include "console/model/replica_json.h"
@@ -173,12 +174,6 @@ bool recovery_was_incomplete(
            !may_be_flushed && model_missing_between(&its, &own) > primary->keys / 20;
 }
 
-bool recovery_may_be_pings(int64_t bytes)
-{
-    enum { PINGS_MAX = 100 };
-    return bytes % RECOVERY_PING_BYTES == 0 && bytes / RECOVERY_PING_BYTES <= PINGS_MAX;
-}
-
 /* If Redis or Valkey is promoted straight from its files, it clears master_replid2 as soon as a
  * replica connects. The ID and offset that it last reported as a replica are then used instead. */
 struct recovery_branch recovery_find_branch(const struct model_node *node)
@@ -203,14 +198,14 @@ int64_t recovery_count_rolled_back(
         (strcmp(branch.replid, seen->replid) != 0 && strcmp(branch.replid, seen->replid2) != 0))
         return 0;
     int64_t bytes = seen->offset + 1 - branch.offset;
-    return bytes > 0 && !recovery_may_be_pings(bytes) ? bytes : 0;
+    return bytes > 0 && !heartbeat_may_explain(bytes) ? bytes : 0;
 }
 
 bool recovery_may_be_control(int64_t bytes)
 {
     enum { WAITS = 3, GETACK = sizeof "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n" - 1 };
     for (int waits = 0; waits <= WAITS && waits * GETACK <= bytes; waits++)
-        if ((bytes - waits * GETACK) % RECOVERY_PING_BYTES == 0)
+        if ((bytes - waits * GETACK) % HEARTBEAT_BYTES == 0)
             return true;
     return false;
 }
@@ -255,10 +250,10 @@ static bool recovery_is_behind(
     if (finding_has_figures(primary) &&
         strcmp(primary->figures.replid2, replica->figures.replid) == 0 &&
         primary->figures.second_offset > replica->figures.offset &&
-        primary->figures.offset > replica->figures.offset + RECOVERY_PING_BYTES)
+        primary->figures.offset > replica->figures.offset + HEARTBEAT_BYTES)
         return true; /* it hasn't been connected since its sibling took over */
     if (primary->figures_at == 0 &&
-        model_shards_offset(model, &primary->id) > replica->figures.offset + RECOVERY_PING_BYTES)
+        model_shards_offset(model, &primary->id) > replica->figures.offset + HEARTBEAT_BYTES)
         return true;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
@@ -419,7 +414,7 @@ static bool recovery_supersedes(const struct model *model, int primary, int a, i
     int64_t own = second->offset + 1 - second->second_offset;
     return recovery_has_diverged(model, primary, a, b) && first->keys > second->keys &&
            (second->keys == 0 ||
-               (strcmp(first->replid, second->replid2) == 0 && recovery_may_be_pings(own)));
+               (strcmp(first->replid, second->replid2) == 0 && heartbeat_may_explain(own)));
 }
 
 /* Whether the node's data has the replication ID that the primary last had as master_replid2. */

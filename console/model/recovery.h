@@ -8,8 +8,6 @@
 
 /* Replicas report whole seconds, and notice a lost primary at different times. */
 enum { RECOVERY_SLACK_MS = 3000 };
-/* An idle primary adds PINGs to its replication stream. No write is this short. */
-enum { RECOVERY_PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 };
 
 /* How much of the primary's data a replica that answers has. */
 enum recovery_copy {
@@ -128,8 +126,6 @@ int64_t recovery_count_rolled_back(
 /* The same for the append-only file that slotd has loaded, and a position in the stream. */
 int64_t recovery_count_beyond_aof(
     const struct model_node *node, const char *replid, int64_t offset);
-/* Whether the PINGs of a few idle minutes can have this length. */
-bool recovery_may_be_pings(int64_t bytes);
 /* Whether PINGs, and the requests of a few WAITs after the last write, can have this length. */
 bool recovery_may_be_control(int64_t bytes);
 /* Whether a connected replica lags by more than the time between the two polls explains. */

@@ -2,6 +2,7 @@
  * synchronization. The evidence is the replication IDs, offsets, uptimes and key counts of both. */
 #include "console/model/recovery.h"
 
+#include "common/heartbeat.h"
 #include "console/model/shards.h"
 #include "console/model/takeover.h"
 #include <string.h>
@@ -65,7 +66,7 @@ bool recovery_started_empty(const struct model_node *node)
     if (figures->loaded_keys != 0)
         return false;
     if (figures->loaded_nothing && !figures->loading)
-        return figures->loaded_offset <= 0 || recovery_may_be_pings(figures->loaded_offset);
+        return figures->loaded_offset <= 0 || heartbeat_may_explain(figures->loaded_offset);
     return figures->loaded_offset <= 0 &&
            (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB ||
                recovery_has_new_aof(node));
@@ -105,7 +106,7 @@ static bool recovery_has_gone_back(
             primary->keys - primary->expires < replica->keys - replica->expires);
     return recovery_reports_lost_writes(replica) ||
            recovery_count_beyond_aof(primary_node, replica->replid, replica->offset) > 0 ||
-           (missed > 0 && was_restarted && (missed % RECOVERY_PING_BYTES != 0 || had_fewer));
+           (missed > 0 && was_restarted && (missed % HEARTBEAT_BYTES != 0 || had_fewer));
 }
 
 bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica)
@@ -171,7 +172,7 @@ bool recovery_may_have_more(const struct model *model, int replica)
     bool has_new_history = own->backlog_used == 0 && its->second_offset <= 0 &&
                            its->loaded_keys == 0 && its->offset < own->offset / 2;
     /* Every full sync replaces a history, so it takes more evidence while one is in progress. */
-    return !model->nodes[replica]->syncs || missed % RECOVERY_PING_BYTES != 0 || has_new_history ||
+    return !model->nodes[replica]->syncs || missed % HEARTBEAT_BYTES != 0 || has_new_history ||
            recovery_was_restarted(its, own) || own->keys - own->keys / 10 > its->keys;
 }
 
@@ -346,7 +347,7 @@ bool recovery_is_isolated_with_writes(const struct model *model, int index)
         (!model_node_is_lost(node) && !recovery_has_missed_failover(model, node)))
         return false;
     return (!node->replica && !node->figures.replica) ||
-           !recovery_is_continued(model, node, RECOVERY_PING_BYTES);
+           !recovery_is_continued(model, node, HEARTBEAT_BYTES);
 }
 
 bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)

@@ -52,6 +52,7 @@
  * of the election or a higher one (see epoch.c), the election begins again with a new epoch. */
 #include "server/cluster/election.h"
 
+#include "common/heartbeat.h"
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/epoch.h"
 #include "server/cluster/outgoing.h"
@@ -391,12 +392,9 @@ static bool election_has_newer_primary(
            cluster->now - primary->offset_time < cluster->config.node_timeout;
 }
 
-/* On an idle primary, only PINGs advance the offset. */
 static bool election_has_more_writes(const struct cluster_node *node, uint64_t offset)
 {
-    enum { PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1, PINGS_MAX = 1024 /* bytes */ };
-    uint64_t lead = node->offset > offset ? node->offset - offset : 0;
-    return lead > PINGS_MAX || lead % PING_BYTES != 0;
+    return node->offset > offset && !heartbeat_may_explain((int64_t)(node->offset - offset));
 }
 
 /* A sibling that has restarted stands for election only if it sees that the primary has lost its
