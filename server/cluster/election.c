@@ -30,6 +30,10 @@
  * nodes' view. So the requests have the flag of a manual failover. How long the replica was without
  * its primary does not matter then: any data is better than none.
  *
+ * Offsets can only be compared within one history. A node that has missed a failover may have a
+ * high offset because of writes that the shard has abandoned. It goes after any sibling that has
+ * writes from after that failover, and announces a lower offset than that sibling.
+ *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
  * It also waits for its primary or a sibling that is loading newer files with more keys.
@@ -104,6 +108,22 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
+uint64_t election_get_offset(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    const struct cluster_node *primary = cluster->myself->primary;
+    if (replication->data_age != DATA_BEFORE_PROMOTION || primary == NULL)
+        return replication->offset;
+    uint64_t best = 0;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node_id_equal(&node->has_writes_of, &primary->id) && link_is_up(node) &&
+            !node_has(node, NODE_FAIL | NODE_PFAIL | NODE_NO_FAILOVER))
+            best = MAX(best, node->offset);
+    }
+    return best > 1 ? MIN(replication->offset, best - 1) : replication->offset;
+}
+
 /* Whether one replica goes before another. Equal ones would split the votes. */
 static bool election_precedes(
     const struct cluster_node *node, uint64_t offset, const struct node_id *id)
@@ -112,10 +132,11 @@ static bool election_precedes(
 }
 
 /* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
- * Otherwise both would ask for votes at about the same time, and could split them. */
+ * Otherwise both would ask for votes at about the same time, and could split them. A node that has
+ * lowered its offset waits one more turn, because a sibling may have been ranked by the real one. */
 static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset)
 {
-    unsigned rank = 0;
+    unsigned rank = cluster->election.has_lowered_offset;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         bool wins_tie = node->offset == offset && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
@@ -238,9 +259,10 @@ static void election_schedule(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
     struct election *election = &cluster->election;
-    *election = (struct election){
-        .epoch = election->epoch, .wait = election->wait, .logged_reason = election->logged_reason
-    };
+    *election = (struct election){ .epoch = election->epoch,
+        .wait = election->wait,
+        .has_lowered_offset = election->has_lowered_offset,
+        .logged_reason = election->logged_reason };
     election->rank =
         election_is_manual(cluster) ? 0 : election_get_rank(cluster, replication->offset);
     election->start_time = election->scheduled = cluster->now;
@@ -612,6 +634,9 @@ void election_check(struct cluster *cluster)
     struct cluster_replication replication = { 0 };
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
+    uint64_t offset = election_get_offset(cluster, &replication);
+    election->has_lowered_offset = offset < replication.offset;
+    replication.offset = offset;
     election_note_loading_siblings(cluster);
     election->snapshot_offset = 0;
     if (replication.snapshot_offset > 0) {

@@ -5,6 +5,7 @@
 #include "server/cluster/node.h"
 
 struct cluster;
+struct cluster_replication;
 
 /* For siblings of a better rank that are asking for votes. All zeroes: this node hasn't waited. */
 struct election_wait {
@@ -25,6 +26,7 @@ struct election {
     int64_t last_request;    /* when an AUTH_REQUEST was last sent */
     bool requested;          /* votes have been asked for */
     bool forced;             /* the last request was made although the primary is up */
+    bool has_lowered_offset; /* see election_get_offset */
     unsigned votes, rank;
     uint64_t epoch;       /* in which it began: the config epoch of the winner */
     uint64_t asked_epoch; /* of the last request */
@@ -37,6 +39,10 @@ struct election {
 void election_check(struct cluster *cluster);
 /* The maximum duration of an election, in ms. */
 int64_t election_get_timeout(const struct cluster *cluster);
+/* The replication offset by which this node is ranked, and which it announces. It is lower than the
+ * real one if this node has missed a failover, and a sibling has writes from after it. */
+uint64_t election_get_offset(
+    const struct cluster *cluster, const struct cluster_replication *replication);
 /* An AUTH_ACK has arrived. */
 void election_vote_received(struct cluster *cluster, struct cluster_node *voter, uint64_t epoch);
 /* The primary of this replica asks it not to stand for election for a node timeout. It promises

@@ -33,8 +33,9 @@ enum message_flag { /* the message flags of the header */
     MESSAGE_PAUSED = 1,
     MESSAGE_FORCE_VOTE = 2,
     MESSAGE_HAS_EXTENSIONS = 4,
-    /* Only slotd knows the following ones. MFSTART of a primary: its disk has failed
-     * (withdrawal.c). */
+    /* Only slotd knows the following ones. Any message of a replica: see DATA_AFTER_PROMOTION. */
+    MESSAGE_AFTER_PROMOTION = 16,
+    /* MFSTART of a primary: its disk has failed (withdrawal.c). */
     MESSAGE_DISK_FAILED = 32,
     /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). MODULE:
      * the payload is a struct message_loading. */

@@ -17,15 +17,16 @@ static const struct cluster_node *outgoing_slot_owner(const struct cluster *clus
 
 /* A replica's offset is 0 only if it does not have its primary's data: that is how other nodes know
  * (vote.c). */
-static uint64_t outgoing_get_offset(const struct cluster *cluster)
+static uint64_t outgoing_get_offset(
+    const struct cluster *cluster, const struct cluster_replication *replication)
 {
     if (node_is_replica(cluster->myself) && cluster->role.data == PRIMARY_DATA_OTHER)
         return 0; /* the host hasn't been told of the new primary yet */
-    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
-    if (cluster->election.snapshot_offset > replication.offset)
+    uint64_t offset = election_get_offset(cluster, replication);
+    if (cluster->election.snapshot_offset > offset)
         return cluster->election.snapshot_offset;
-    bool is_first = node_is_replica(cluster->myself) && replication.has_data;
-    return replication.offset == 0 && is_first ? 1 : replication.offset;
+    bool is_first = node_is_replica(cluster->myself) && replication->has_data;
+    return offset == 0 && is_first ? 1 : offset;
 }
 
 /* The header points to `slots`, which must live until the message is encoded. */
@@ -33,6 +34,7 @@ static struct message outgoing_make_header(
     const struct cluster *cluster, enum message_type type, struct slot_set *slots)
 {
     const struct cluster_node *myself = cluster->myself, *owner = outgoing_slot_owner(cluster);
+    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
     ownership_get_claims(cluster, owner, slots);
     struct message message = {
         .type = type,
@@ -40,7 +42,7 @@ static struct message outgoing_make_header(
         .other_port = myself->other_port,
         .current_epoch = cluster->current_epoch,
         .config_epoch = owner->config_epoch,
-        .offset = outgoing_get_offset(cluster),
+        .offset = outgoing_get_offset(cluster, &replication),
         .sender = myself->id,
         .slots = slots,
         .flags = (uint16_t)myself->flags,
@@ -50,6 +52,10 @@ static struct message outgoing_make_header(
     snprintf(message.address.ip, sizeof(message.address.ip), "%s", cluster->config.announce_ip);
     if (owner != myself)
         message.primary = owner->id;
+    /* The host may not have been told of a new primary yet. */
+    if (replication.data_age == DATA_AFTER_PROMOTION &&
+        node_id_equal(&cluster->role.primary, &owner->id))
+        message.message_flags |= MESSAGE_AFTER_PROMOTION;
     if (node_is_primary(myself) && cluster->manual_failover.deadline != 0 &&
         cluster->manual_failover.paused && health_may_hand_over(cluster))
         message.message_flags |= MESSAGE_PAUSED;

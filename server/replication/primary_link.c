@@ -17,6 +17,7 @@
  * restarted without its data; and after CLUSTER REPLICATE. */
 #include "server/replication/primary_link.h"
 
+#include "common/heartbeat.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/replication/dual_channel.h"
@@ -106,8 +107,21 @@ static void primary_link_resume_failover(struct primary_link *link)
         primary_link_end_failover(link);
 }
 
+/* A file or a snapshot doesn't show where its last write is. */
+static void primary_link_note_data_age(struct primary_link *link)
+{
+    struct primary_stream *stream = &link->stream;
+    stream->promoted_offset = link->processes.promoted_offset;
+    int64_t lead = link->unseen_offset - stream->promoted_offset;
+    if (stream->data_age != DATA_AFTER_PROMOTION)
+        stream->data_age =
+            lead > 0 && !heartbeat_may_explain(lead) ? DATA_AFTER_PROMOTION : DATA_AGE_UNKNOWN;
+    primary_link_set_data_age(link->target.generation, stream->data_age);
+}
+
 static void primary_link_set_connected(struct primary_link *link)
 {
+    primary_link_note_data_age(link);
     data_set_set_foreign(false);
     data_set_set_contact_ms(0);
     link->connected_ms = clock_monotonic_ms();
@@ -217,6 +231,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
     switch (result) {
     case FULL_SYNC_DONE:
         link->stream.applier.written_offset = 0;
+        link->stream.data_age = DATA_AGE_UNKNOWN;
         link->unseen_offset = answer->offset;
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
@@ -395,6 +410,8 @@ static void primary_link_take_target(struct primary_link *link)
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
     link->has_followed = link->is_sync_denied = false;
+    link->stream.data_age =
+        link->target.data == PRIMARY_DATA_ELECTED ? DATA_BEFORE_PROMOTION : DATA_AGE_UNKNOWN;
     link->promoted[0] = '\0';
     link->processes = (struct lost_data_processes){ "", "", "" };
 }
@@ -407,6 +424,8 @@ static void *primary_link_run(void *arg)
     applier_reset(&link.stream.applier, first_database);
     while (!primary_link_is_stopping()) {
         primary_link_take_target(&link);
+        if (link.target.host[0])
+            primary_link_set_data_age(link.target.generation, link.stream.data_age);
         while (link.target.host[0] && role_generation() == link.target.generation) {
             struct error error = { "" };
             atomic_store(&is_retry_due, false);

@@ -124,6 +124,14 @@ void primary_link_set_lost_data(uint64_t generation, bool lost)
     pthread_mutex_unlock(&mutex);
 }
 
+void primary_link_set_data_age(uint64_t generation, enum data_age age)
+{
+    pthread_mutex_lock(&mutex);
+    if (primary_link_status_is_about(generation, true))
+        current.data_age = age;
+    pthread_mutex_unlock(&mutex);
+}
+
 void primary_link_set_info_refused(uint64_t generation, bool refused)
 {
     pthread_mutex_lock(&mutex);

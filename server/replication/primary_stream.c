@@ -144,6 +144,15 @@ static enum applier_result primary_stream_apply_rest(
     return result;
 }
 
+static void primary_stream_note_writes(struct primary_stream *stream)
+{
+    if (stream->data_age == DATA_AFTER_PROMOTION ||
+        stream->applier.written_offset <= stream->promoted_offset)
+        return;
+    stream->data_age = DATA_AFTER_PROMOTION;
+    primary_link_set_data_age(stream->socket->generation, stream->data_age);
+}
+
 enum applier_result primary_stream_follow(struct primary_stream *stream, struct error *error)
 {
     struct buffer *input = &stream->socket->input;
@@ -158,6 +167,7 @@ enum applier_result primary_stream_follow(struct primary_stream *stream, struct 
             applier_run(&stream->applier, input, stream->socket->generation, error);
         if (result != APPLY_OK && result != APPLY_WAIT && result != APPLY_PAUSED)
             return result;
+        primary_stream_note_writes(stream);
         primary_link_set_unapplied((int64_t)input->len);
         if (input->len == 0 && input->capacity > INPUT_KEPT)
             buffer_free(input); /* it has grown for a large value */

@@ -6,6 +6,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
+#include <unistd.h>
 
 TestSuite(last_copy_successor, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
 
@@ -315,4 +316,61 @@ Test(last_copy_successor, primary_that_hands_over_at_its_shutdown_is_listed_as_a
     node_try(primary, "SHUTDOWN FAILOVER");
     node_wait_exit(primary, 20000);
     wait_until(10000, cluster_sees(cluster->nodes[1], primary, "slave"));
+}
+
+/* The first primary dies with writes that no replica has. Its successor accepts `new_keys`, and is
+ * lost just as the first primary returns. Returns the number of keys that the shard ends up with. */
+static int elect_after_abandoned_writes(int new_keys, bool syncs_late, bool returns_empty)
+{
+    struct cluster *cluster = cluster_start(3, 2, "cluster-replica-validity-factor 0\n");
+    struct node *former = cluster->nodes[0], *successor = cluster->nodes[3],
+                *replica = cluster->nodes[4];
+    cluster_fill(cluster, "{06S}", 3);
+    wait_until(20000, node_in_sync(successor, former) && node_in_sync(replica, former));
+    node_expect(former, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(former, "2", "CLIENT KILL TYPE replica");
+    cluster_fill(cluster, "{06S}abandoned", KEYS);
+    node_expect(former, "OK", "SAVE");
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    if (syncs_late)
+        node_kill(replica);
+    node_kill(former);
+    wait_until(30000, node_has_role(successor, "master") && cluster_agrees_on_owners(cluster) &&
+                          node_text(successor, "GET {06S}0")[0] != '-');
+    cluster_fill(cluster, "{06S}new", new_keys);
+    if (syncs_late)
+        node_restart(replica);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(20000, node_in_sync(replica, successor));
+    node_expect(successor, "OK", "ACL SETUSER default -psync -sync");
+    node_restart(former);
+    wait_until(
+        20000, cluster_sees(replica, former, "slave") && cluster_sees(former, replica, "slave"));
+    node_kill(successor);
+    if (returns_empty) {
+        unlink(node_path(successor, "dump.rdb"));
+        node_restart(successor);
+    }
+    wait_until(30000, node_in_sync(former, replica) || node_in_sync(replica, former));
+    return (int)node_integer(replica, "DBSIZE");
+}
+
+Test(last_copy_successor, abandoned_writes_do_not_beat_those_of_a_dead_successor, CASE_TEST)
+{
+    cr_expect_eq(elect_after_abandoned_writes(10, false, false), 3 + 10);
+}
+
+Test(last_copy_successor, abandoned_writes_do_not_beat_those_of_an_empty_successor, LONG_TEST)
+{
+    cr_expect_eq(elect_after_abandoned_writes(10, false, true), 3 + 10);
+}
+
+Test(last_copy_successor, abandoned_writes_do_not_beat_a_snapshot_of_the_successor, LONG_TEST)
+{
+    cr_expect_eq(elect_after_abandoned_writes(10, true, false), 3 + 10);
+}
+
+Test(last_copy_successor, abandoned_writes_return_if_the_successor_had_none, LONG_TEST)
+{
+    cr_expect_eq(elect_after_abandoned_writes(0, false, false), 3 + KEYS);
 }
