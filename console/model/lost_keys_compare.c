@@ -837,6 +837,34 @@ static bool lost_keys_is_covered(const struct lost_keys_fate *fate, const struct
                              lost_keys_are_more(fate->lost, known->keys)));
 }
 
+static bool lost_keys_is_about(
+    const struct model *model, const struct model_event *loss, const struct model_node *node)
+{
+    char shard[16];
+    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
+    return strncmp(loss->text, shard, strlen(shard)) == 0;
+}
+
+/* For a shard in which the counts show no loss. A last copy has a finding of its own. */
+static enum lost_keys_result lost_keys_compare_shards(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *seen =
+        node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
+    if (!lost_keys_find_empty_start(
+            model, index, MAX(seen != NULL ? seen->keys : 0, node->last_seen.keys), loss) ||
+        recovery_find_last_copy(model, index) != MODEL_NOBODY)
+        return LOST_KEYS_NONE;
+    for (unsigned i = 0; i < known_count; i++)
+        if (lost_keys_is_about(model, &known[i], node))
+            return LOST_KEYS_NONE;
+    return recovery_waits_for_replica(model, index) ||
+                   lost_keys_is_in_doubt(model, &model->shards[node->shard])
+               ? LOST_KEYS_MISSING
+               : LOST_KEYS_LOST;
+}
+
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
@@ -862,21 +890,20 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     }
     if (fate.result == LOST_KEYS_NONE && lost_keys_find_stale_claim(model, index, loss))
         return LOST_KEYS_LOST;
+    if (fate.result == LOST_KEYS_NONE)
+        return lost_keys_compare_shards(model, index, known, known_count, loss);
     if (fate.result != LOST_KEYS_LOST)
         return fate.result;
-    char shard[16];
-    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
     for (unsigned i = 0; i < known_count; i++)
-        if (lost_keys_is_covered(&fate, &known[i]) &&
-            strncmp(known[i].text, shard, strlen(shard)) == 0)
+        if (lost_keys_is_covered(&fate, &known[i]) && lost_keys_is_about(model, &known[i], node))
             return LOST_KEYS_NONE;
     if (fate.lost == 0 &&
         !lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)) {
         *loss = lost_keys_event(&node->id, model->merged_wall, false);
         text_print(loss->text, sizeof loss->text,
-            "%smay have lost writes: they were last seen only on a replica, and nothing shows that "
-            "%s has received them",
-            shard, finding_node_name(model, index).text);
+            "shard %s may have lost writes: they were last seen only on a replica, and nothing "
+            "shows that %s has received them",
+            model->shards[node->shard].letter, finding_node_name(model, index).text);
     }
     if (fate.lost != 0)
         *loss = lost_keys_describe(model, index, &fate);

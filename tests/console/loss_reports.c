@@ -282,6 +282,48 @@ Test(loss_reports, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
 }
 
+static void restart_unseen_primary(const char *prefix, bool is_seen_empty)
+{
+    cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    if (is_seen_empty)
+        slotctl("-p %d check", node_port(cluster->nodes[1]));
+    cluster_fill(cluster, prefix, KEYS);
+    wait_until(20000, node_info_number(cluster->nodes[2], "uptime_in_seconds") > 4);
+    node_kill(cluster->nodes[1]);
+    node_restart(cluster->nodes[1]);
+    cluster_wait_ok(cluster, 20000);
+}
+
+static void expect_estimated_loss(void)
+{
+    int port = node_port(cluster->nodes[0]);
+    for (int run = 0; run < 2; run++)
+        expect_found(port, "keys-lost", "warning", "the other shards suggest");
+    slotctl("-p %d check --dismiss", port);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("have lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, the_first_check_reports_a_shard_that_has_come_back_empty, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    restart_unseen_primary("k", false);
+    expect_estimated_loss();
+}
+
+Test(loss_reports, a_count_from_before_the_first_key_does_not_hide_a_loss, LONG_TEST)
+{
+    restart_unseen_primary("k", true);
+    expect_estimated_loss();
+}
+
+Test(loss_reports, a_shard_that_hash_tags_leave_empty_has_lost_nothing, LONG_TEST)
+{
+    restart_unseen_primary("{06S}", false);
+    slotctl("-p %d check", node_port(cluster->nodes[0]));
+    cr_expect_not(slotctl_printed("have lost"), "%s", slotctl_output);
+}
+
 /* Another tool cleans up before slotctl runs again. */
 Test(loss_reports, a_loss_is_reported_after_the_old_primary_has_been_forgotten, CASE_TEST)
 {
