@@ -68,12 +68,18 @@ static void config_change_refused(struct config_change *change, const char *why)
         text_print(change->error, sizeof change->error, "%.250s; but %s may have the %s value: %s",
             before, name, change->undo ? "old" : "new", why);
         break;
-    case REWRITING:
+    case REWRITING: {
+        size_t len = strlen(change->unwritten);
+        text_print(change->unwritten + len, sizeof change->unwritten - len, "%s%s",
+            len > 0 ? ", " : "", name);
         text_print(change->error, sizeof change->error,
-            "the value is set, but %s can't write it to its configuration file, and will lose it "
-            "in a restart: %s",
-            name, why);
+            "the value is set, but a restart will undo it on %u node%s that can't rewrite %s "
+            "configuration file (%s): %s",
+            change->unwritten_count + 1, len > 0 ? "s" : "", len > 0 ? "their" : "its",
+            change->unwritten, why);
+        change->unwritten_count++;
         break;
+    }
     }
 }
 

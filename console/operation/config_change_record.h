@@ -28,7 +28,9 @@ struct config_change {
     struct client_node *trial;   /* owned; a new connection to the node that was just changed */
     bool continues;              /* an unfinished change, whose record it has taken over */
     char error[400];             /* empty: none so far */
-    bool half;                   /* a node may have kept the new value */
+    char unwritten[150];         /* the first of the nodes on which CONFIG REWRITE has failed */
+    unsigned unwritten_count;
+    bool half; /* a node may have kept the new value */
     void (*done)(void *context, const char *error);
     void *context;
 };

@@ -182,6 +182,19 @@ Test(console_config, a_change_without_a_reply_can_be_undone, CASE_TEST)
     cr_expect(slotctl_printed("new: masteruser ann"), "%s", slotctl_output);
 }
 
+Test(console_config, every_node_that_cannot_rewrite_its_file_is_named, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    for (int i = 0; i < 3; i += 2)
+        node_expect(cluster->nodes[i], "OK", "ACL SETUSER default -config|rewrite");
+    cr_expect_eq(
+        slotctl("-p %d --yes config set hz 20 --rewrite", node_port(cluster->nodes[0])), 1);
+    const char *error = strstr(slotctl_output, "undo it on 2 nodes");
+    cr_assert_not_null(error, "%s", slotctl_output);
+    for (int i = 0; i < 3; i += 2)
+        cr_expect(strstr(error, scratch_printf("%d", node_port(cluster->nodes[i]))), "%s", error);
+}
+
 Test(console_config, resume_undoes_no_other_change)
 {
     struct node *node = node_start_owner("");
