@@ -7,6 +7,7 @@
 #include "server/command/command_list.h"
 #include "server/journal/aof_damage.h"
 #include "server/journal/aof_load.h"
+#include "server/persistence/origin.h"
 #include "server/request/command.h"
 #include "server/snapshot/rdb_file.h"
 #include "server/snapshot/rdb_load.h"
@@ -97,6 +98,9 @@ static bool check_rdb(const char *path, struct error *error)
         return error_set(error, "cannot open %s: %s", path, strerror(errno));
     bool ok = check_read_rdb(NULL, fd, path, error) >= 0;
     close(fd);
+    struct origin origin;
+    if (ok && origin_read(path, &origin) && origin.id[0] != '\0')
+        printf("%s: repl-id %s, repl-offset %lld\n", path, origin.id, (long long)origin.offset);
     return ok || error_prefix(error, "%s", path);
 }
 

@@ -627,6 +627,32 @@ static bool recovery_may_have_newer_file(const struct recovery *recovery,
                    (own->aof > MODEL_AOF_OFF || shares_history || 2 * known.keys >= own->keys)));
 }
 
+/* The primary's offset must be ahead by real writes, because only these show that it has saved. */
+static bool recovery_has_saved_more(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    struct model_last_seen known = recovery_last_known(primary);
+    int64_t lead = known.offset - replica->figures.offset;
+    enum model_saving saving = primary->figures_at != 0 ? model_node_saving(primary) : known.saving;
+    return saving == MODEL_SAVES_RDB && known.unsaved_changes == 0 &&
+           strcmp(known.replid, replica->figures.replid) == 0 && lead > 0 &&
+           !heartbeat_may_explain(lead);
+}
+
+static void recovery_compare_with_file(
+    struct recovery *recovery, const struct model *model, const struct model_node *primary)
+{
+    const struct model_node *replica = model->nodes[recovery->replica];
+    bool is_outdated = recovery->copy == RECOVERY_OLD_COPY && model_node_is_lost(primary);
+    recovery->is_lagging = is_outdated && !recovery->is_disconnected_early &&
+                           (replica->figures.link_up || replica->figures.link_down_for >= 0) &&
+                           replica->figures.offset > 0 &&
+                           recovery_is_behind(model, primary, replica);
+    recovery->has_saved_more = is_outdated && recovery_has_saved_more(primary, replica);
+    recovery->file_may_be_newer = recovery->is_lagging || recovery->has_saved_more ||
+                                  recovery_may_have_newer_file(recovery, primary, replica);
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -654,7 +680,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.diverged = recovery_find_diverged(model, primary, replica, replicas, count);
         recovery.is_disconnected_early = recovery.copy == RECOVERY_OLD_COPY &&
                                          recovery_is_disconnected_early(model, node, successor);
-        recovery.file_may_be_newer = recovery_may_have_newer_file(&recovery, node, successor);
+        recovery_compare_with_file(&recovery, model, node);
         bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
                               (node->strays_unknown && node->contact == MODEL_ANSWERED));

@@ -58,9 +58,11 @@ struct recovery {
     unsigned other_count;
     enum recovery_copy copy;
     bool is_disconnected_early; /* `replica` has an old copy from before the primary was lost */
-    /* The primary may since have saved all that such a replica, or a restarted one, has: it isn't
-     * known to have restarted. */
+    /* The primary may since have saved all that such a replica, a restarted one or a lagging one
+     * has: it isn't known to have restarted. */
     bool file_may_be_newer;
+    bool is_lagging;     /* only offsets show that `replica` is outdated, not since when */
+    bool has_saved_more; /* the primary was last seen with more writes, and had saved them all */
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */
     /* As a primary, `replica` would evict more than a few keys, or expire keys early. */

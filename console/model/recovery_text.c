@@ -367,6 +367,9 @@ struct finding_text recovery_describe_alternative(
                recovery->copy == RECOVERY_FULL_COPY) {
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
+    } else if (recovery->has_saved_more) {
+        format = "it is safer to start %s again, because it was last seen with a newer RDB file "
+                 "(see slotctl check). If that file is gone, don't start it before the takeover";
     } else if (recovery->file_may_be_newer &&
                recovery_has_only_snapshot(model->nodes[recovery->replica])) {
         format =
@@ -374,14 +377,20 @@ struct finding_text recovery_describe_alternative(
             "the replica has loaded; slotctl check shows how to tell, and what to do then";
     } else if (recovery->file_may_be_newer && recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "if %s was writing a complete append-only file, or has a newer snapshot, start it "
-                 "instead (see slotctl check). Otherwise, don't start it before the takeover";
+                 "instead (see slotctl check). Otherwise, copy its files, and don't start it "
+                 "before the takeover";
+    } else if (recovery->is_lagging) {
+        format = "if the RDB file of %s is newer than the replica's data, start that node instead "
+                 "(slotctl check shows "
+                 "how to tell). Otherwise, copy its files, and don't start it before the takeover";
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
             "replica was disconnected, with no restart in between: then back up the "
             "replica's keys, and start it instead";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "don't start %s before the takeover, unless it was writing a complete append-only "
+        format = "copy the files of %s, and don't start it before the takeover, unless it was "
+                 "writing a complete append-only "
                  "file: then back up the replica's keys, and start it with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks, but don't "
@@ -601,7 +610,7 @@ static struct finding_text recovery_reason(
         return (struct finding_text){
             "has automatic saving disabled, so it would come back empty or with its last RDB file"
         };
-    if (recovery->disk == RECOVERY_DISK_UNKNOWN)
+    if (recovery->disk == RECOVERY_DISK_UNKNOWN || recovery->has_saved_more)
         return (struct finding_text){ "may come back without its data" };
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
         return (struct finding_text){ "has only its last RDB file" };
@@ -615,12 +624,22 @@ static struct finding_text recovery_reason(
 
 /* The condition under which the primary's RDB file has all that the replica has. */
 static struct finding_text recovery_describe_newer_file(
-    const struct model *model, const struct recovery *recovery)
+    const struct model *model, int primary, const struct recovery *recovery)
 {
     const struct model_figures *own = &model->nodes[recovery->replica]->figures;
     struct finding_text text;
-    struct format time;
-    if (recovery->is_disconnected_early)
+    struct format time, keys;
+    if (recovery->has_saved_more)
+        text_print(text.text, sizeof text.text,
+            "still has its RDB file, which held %s and all its writes when it was last seen",
+            format_keys(&keys, recovery_last_known(model->nodes[primary]).keys));
+    else if (recovery->is_lagging)
+        text_print(text.text, sizeof text.text,
+            "has an RDB file with a repl-id that begins with %.8s, and a repl-offset of at least "
+            "%lld (slotd-check-rdb "
+            "and redis-check-rdb show both)",
+            own->replid, (long long)own->offset);
+    else if (recovery->is_disconnected_early)
         text_print(text.text, sizeof text.text,
             "began its last successful save after %s (this host's time), and its last start was "
             "more than repl-timeout (60 s by default) before that time",
@@ -657,7 +676,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
             "if %s %s, start it again: its RDB file is newer than the data of %s. Otherwise, ",
-            name.text, recovery_describe_newer_file(model, recovery).text, replica.text);
+            name.text, recovery_describe_newer_file(model, primary, recovery).text, replica.text);
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY)
         len += text_print(text + len, size - len,

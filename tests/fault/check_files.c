@@ -4,6 +4,7 @@
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
+#include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -194,6 +195,11 @@ Test(check_files, rdb_file_is_read_to_its_end)
     start_node();
     const char *path = node_path(node, "dump.rdb");
     expect_check(0, "dump.rdb: valid RDB data, 2 keys", "", "rdb dump.rdb");
+    struct node *replica = node_start(scratch_printf("replicaof 127.0.0.1 %d\n", node_port(node)));
+    wait_until(20000, node_in_sync(replica, node));
+    node_expect(node, "OK", "SAVE");
+    expect_check(0, scratch_printf("repl-id %s, repl-offset ", node_info(node, "master_replid")),
+        "", "rdb dump.rdb");
     file_flip(path, -1);
     expect_check(1, "checksum", "", "rdb dump.rdb");
     file_truncate(path, file_size(path) - 12);

@@ -168,6 +168,31 @@ Test(console_recovery, the_advice_says_how_old_the_copy_of_a_disconnected_replic
         outage_way_of(advice), "%s", advice);
 }
 
+/* The replica was stalled, so it noticed the lost connection only when its primary was down. */
+Test(console_recovery, the_file_of_a_primary_may_be_newer_than_a_lagging_replica)
+{
+    for (int unsaved = 0; unsaved <= 1; unsaved++) {
+        outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
+            &(struct outage_copy){ .keys = OLD }, 2, true);
+        int primary = fake_cluster_find(model, 7001);
+        struct model_figures *its = &model->nodes[primary]->figures,
+                             *own = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+        strcpy(its->replid, "history");
+        strcpy(own->replid, "history");
+        own->offset = 100;
+        its->offset = 100000;
+        its->unsaved_changes = unsaved;
+        outage_expect_advice(model, "slots-not-served",
+            unsaved > 0 ? "history, and a repl-offset of at least 100 "
+                        : "if 7001 still has its RDB file");
+        struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+        struct finding_text other = recovery_describe_alternative(model, primary, &recovery);
+        cr_expect(
+            strstr(other.text, unsaved > 0 ? "start that node instead" : "safer to start 7001"),
+            "%s", other.text);
+    }
+}
+
 Test(console_recovery, a_restarted_former_primary_may_be_older_than_the_file_of_its_successor)
 {
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
