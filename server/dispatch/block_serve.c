@@ -128,6 +128,19 @@ static bool block_must_wait(struct executor *executor, struct block_waiter *wait
     return (waiter->as_primary || waiter->polls) && condition_all() & CONDITION_CLUSTER_DOWN;
 }
 
+/* A client that is woken by a deleted key is redirected if MIGRATE may have taken that key. */
+static bool block_is_redirected(struct call *call, int key_count)
+{
+    if (!call->waiter->also_gone || !dispatch_is_cluster() || call->slot->serving != SLOT_MIGRATING)
+        return false;
+    struct redirect redirect = {
+        .slot = call->slot, .flags = CMD_WRITE, .key_count = (size_t)key_count
+    };
+    redirect_add_keys(&redirect, call->store, call->database, call->now, call->entry->command,
+        call->argv, call->argc);
+    return !redirect_is_served(call->session, call->reply, &redirect);
+}
+
 static void block_try_again(struct executor *executor, struct block_waiter *waiter)
 {
     struct session *session = &waiter->stand_in;
@@ -145,13 +158,15 @@ static void block_try_again(struct executor *executor, struct block_waiter *wait
         .database = session->database,
         .one_slot = waiter->slot_count == 1,
         .waiter = waiter };
-    command_keys_list(call.entry->command, call.argv, call.argc, &call.first_key, 1);
+    int key_count =
+        command_keys_list(call.entry->command, call.argv, call.argc, &call.first_key, 1);
     struct bytes first = call.argv[call.first_key];
     call.slot = store_slot(call.store, call.database, slot_of_key(first));
     call.hash = store_hash(call.store, first);
     push_serve_reply(executor, &session->reply);
     int64_t begin = latency_event_begin();
-    dispatch_try_again(&call);
+    if (!block_is_redirected(&call, key_count))
+        dispatch_try_again(&call);
     latency_event_end("command-unblocking", begin);
     if (call.still_waits) {
         push_serve_reply(executor, NULL);

@@ -462,6 +462,21 @@ Test(blocking, clients_of_a_moved_slot_are_redirected)
     raw_close(other);
 }
 
+Test(blocking, a_consumer_follows_its_stream_to_the_target_of_a_move, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
+    struct node *from = cluster->nodes[0], *to = cluster->nodes[1];
+    struct raw *raw = raw_open(node_port(from));
+    node_expect(from, "OK", "XGROUP CREATE {06S}s g $ MKSTREAM");
+    raw_send_text(raw, "XREADGROUP GROUP g c BLOCK 0 STREAMS {06S}s >\r\n");
+    node_wait_blocked(from, 1);
+    node_expect(to, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(from));
+    node_expect(from, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(to));
+    node_expect(from, "OK", "MIGRATE 127.0.0.1 %d {06S}s 0 10000", node_port(to));
+    raw_expect_next(raw, scratch_printf("-ASK 0 127.0.0.1:%d\r\n", node_port(to)));
+    raw_close(raw);
+}
+
 /* The former owner keeps its keys, so the slot is importing there, but clients don't write to it. */
 Test(blocking, clients_of_a_slot_that_is_taken_away_are_redirected, CASE_TEST)
 {
