@@ -412,6 +412,7 @@ void step_begin(struct operation *operation)
     if (step_cancel(operation))
         return;
     step_announce(operation);
+    operation->guard.loading_since = 0;
     if (!step_save_successor(operation))
         step_guard(operation);
 }

@@ -118,6 +118,7 @@ struct operation {
         struct model_key_count *count; /* owned; NULL: none is running */
         bool has_counted;              /* before an earlier step */
         bool is_named;                 /* a connection has the name of step_join.c */
+        int64_t loading_since; /* client_now() when LOADING first made it start over; 0: never */
         /* Of a part, see step_guard_repeat. */
         void (*on_decided)(struct operation *part, const char *refusal);
         int64_t repeated_at; /* client_now() */

@@ -99,6 +99,17 @@ static bool step_request_waits(struct step_request *request, const struct client
     return client_now() - request->waiting_since < operation->options.wait_ms;
 }
 
+/* Whether the request would delete the data that the node is loading. That may be the last copy by
+ * the time it is loaded, so the step starts over with its guard. */
+static bool step_request_is_outdated(const struct step_request *request, const redisReply *reply)
+{
+    return reply_error_is(reply, "LOADING") && request->argc > 1 &&
+           bytes_is(request->argv[0], "CLUSTER") &&
+           (bytes_is(request->argv[1], "REPLICATE") || bytes_is(request->argv[1], "RESET")) &&
+           (step_current(request->operation)->kind == PLAN_REPLICATE ||
+               step_current(request->operation)->kind == PLAN_RESET);
+}
+
 static void step_request_on_answer(void *context, struct client_answer *answer)
 {
     struct step_request *request = context;
@@ -107,7 +118,13 @@ static void step_request_on_answer(void *context, struct client_answer *answer)
     redisReply *reply = reply_error_is(answer->reply, "BUSY") ? NULL : answer->reply;
     if ((reply == NULL && --request->tries > 0) || step_request_waits(request, answer)) {
         struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
-        event_add(request->retry, &wait);
+        if (step_request_is_outdated(request, reply)) {
+            operation->guard.loading_since = request->waiting_since;
+            step_request_free(request);
+            step_later(operation, STEP_RETRY_MS, step_guard);
+        } else {
+            event_add(request->retry, &wait);
+        }
         return;
     }
     step_on_reply *on_reply = request->on_reply;
@@ -162,6 +179,7 @@ void step_ask_on(struct operation *operation, int node, unsigned connection, uns
     request->connection = connection;
     request->tries = tries;
     request->patient = tries > 1;
+    request->waiting_since = operation->guard.loading_since;
     request->limit_ms = limit_ms;
     request->on_reply = on_reply;
     request->context = context;
