@@ -770,7 +770,7 @@ static int backup_do(struct backup *backup, const char *path)
             "the backup in %s is complete, but an earlier attempt had failed%s", path, kept);
     if (ok)
         return CLI_DONE;
-    return cli_fail(backup->cli, CLI_PROBLEM, "%s\nthere is no backup in %s%s",
+    return cli_fail(backup->cli, CLI_PROBLEM, "%s\nno backup was made in %s%s",
         backup->interrupt.happened ? "interrupted" : backup->error.text, path, kept);
 }
 
