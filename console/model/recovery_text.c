@@ -368,7 +368,8 @@ struct finding_text recovery_describe_alternative(
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
     } else if (recovery->has_saved_more) {
-        format = "it is safer to start %s again, because it was last seen with a newer RDB file "
+        format = "it is safer to back up the replica's keys and start %s again, because it was "
+                 "last seen with a newer RDB file "
                  "(see slotctl check). If that file is gone, don't start it before the takeover";
     } else if (recovery->file_may_be_newer &&
                recovery_has_only_snapshot(model->nodes[recovery->replica])) {
@@ -675,8 +676,13 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s %s, start it again: its RDB file is newer than the data of %s. Otherwise, ",
-            name.text, recovery_describe_newer_file(model, primary, recovery).text, replica.text);
+            "if %s %s, start it again%s: its RDB file is newer than the data of %s. Otherwise, ",
+            name.text, recovery_describe_newer_file(model, primary, recovery).text,
+            recovery->disk == RECOVERY_DISK_UNKNOWN ||
+                    model->nodes[primary]->figures.aof > MODEL_AOF_OFF
+                ? " with appendonly no"
+                : "",
+            replica.text);
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY)
         len += text_print(text + len, size - len,

@@ -188,7 +188,7 @@ Test(console_recovery, the_file_of_a_primary_may_be_newer_than_a_lagging_replica
         struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
         struct finding_text other = recovery_describe_alternative(model, primary, &recovery);
         cr_expect(
-            strstr(other.text, unsaved > 0 ? "start that node instead" : "safer to start 7001"),
+            strstr(other.text, unsaved > 0 ? "start that node instead" : "keys and start 7001"),
             "%s", other.text);
     }
 }
