@@ -852,9 +852,10 @@ static enum lost_keys_result lost_keys_compare_shards(const struct model *model,
     const struct model_node *node = model->nodes[index];
     const struct model_last_seen *seen =
         node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
-    if (!lost_keys_find_empty_start(
-            model, index, MAX(seen != NULL ? seen->keys : 0, node->last_seen.keys), loss) ||
-        recovery_find_last_copy(model, index) != MODEL_NOBODY)
+    enum lost_keys_result result = seen == NULL || !seen->was_cluster_filled
+                                       ? lost_keys_find_empty_start(model, index, loss)
+                                       : LOST_KEYS_NONE;
+    if (result == LOST_KEYS_NONE || recovery_find_last_copy(model, index) != MODEL_NOBODY)
         return LOST_KEYS_NONE;
     for (unsigned i = 0; i < known_count; i++)
         if (lost_keys_is_about(model, &known[i], node))
@@ -862,7 +863,7 @@ static enum lost_keys_result lost_keys_compare_shards(const struct model *model,
     return recovery_waits_for_replica(model, index) ||
                    lost_keys_is_in_doubt(model, &model->shards[node->shard])
                ? LOST_KEYS_MISSING
-               : LOST_KEYS_LOST;
+               : result;
 }
 
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,

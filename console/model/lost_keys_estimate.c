@@ -14,7 +14,6 @@ enum {
     SHARE = 4,          /* a shard is nearly empty with less than one in this many of them */
     UPTIME_SLACK_S = 2,
     STARTED_APART_S = 60, /* more than it takes to start all nodes of a cluster */
-    SAME_RUN_MS = 1000,
 };
 
 static bool lost_keys_has_data_set(const struct model_node *node)
@@ -23,50 +22,80 @@ static bool lost_keys_has_data_set(const struct model_node *node)
            !node->figures.loading && node->figures.keys >= 0;
 }
 
-/* The fewest keys that the slots of the primary would have, judging by any shard whose data is older
- * than its process. 0: there is too little evidence, or it has had few keys before. */
-static int64_t lost_keys_estimate(const struct model *model, const struct model_node *node)
+bool lost_keys_is_cluster_filled(const struct model *model)
 {
-    int64_t expected = INT64_MAX, uptime = node->figures.uptime;
-    unsigned older = 0;
-    bool has_restarted = strlen(node->figures.origin) == NODE_ID_LEN;
-    if (model_node_is_slotd(node) && !has_restarted)
-        return 0;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *other = model->nodes[i];
-        const struct model_figures *its = &other->figures;
-        if (other == node || !lost_keys_has_data_set(other) ||
-            (recovery_started_empty(other) && its->uptime <= uptime + UPTIME_SLACK_S &&
-                !(has_restarted && strcmp(its->origin, "none") == 0)))
-            continue;
-        if (node->last_seen.wall != 0 &&
-            other->last_seen.wall <= node->last_seen.wall + SAME_RUN_MS &&
-            2 * other->last_seen.keys > its->keys)
-            return 0;
-        expected = MIN(expected, its->keys * node->slot_count / other->slot_count);
-        has_restarted |= its->uptime > uptime + STARTED_APART_S;
-        older++;
-    }
-    return older >= (has_restarted ? 1 : 2) ? expected : 0;
+    int64_t keys = 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        keys += lost_keys_has_data_set(model->nodes[i]) ? model->nodes[i]->figures.keys : 0;
+    return keys >= EXPECTED_MIN;
 }
 
-bool lost_keys_find_empty_start(
-    const struct model *model, int index, int64_t seen_keys, struct model_event *loss)
+/* slotd shows whether it had slots when it found no data. Otherwise the primary must have started
+ * after another one. `oldest` is the longest uptime of a primary, in seconds. */
+static bool lost_keys_may_have_restarted_empty(const struct model_node *node, int64_t oldest)
+{
+    if (!recovery_started_empty(node))
+        return false;
+    return model_node_is_slotd(node) && node->figures.loaded_nothing
+               ? strlen(node->figures.origin) == NODE_ID_LEN
+               : node->figures.uptime + UPTIME_SLACK_S < oldest;
+}
+
+struct lost_keys_estimate {
+    int64_t keys;     /* the fewest that any intact shard suggests; 0: there is no such shard */
+    bool is_reliable; /* it rests on several shards, or the restart is certain */
+    bool may_improve; /* a primary hasn't answered */
+};
+
+static struct lost_keys_estimate lost_keys_estimate(
+    const struct model *model, const struct model_node *node)
+{
+    struct lost_keys_estimate estimate = { .keys = INT64_MAX };
+    int64_t oldest = 0;
+    unsigned intact = 0;
+    bool has_loaded = false; /* another primary: then all may have restarted at the same time */
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        estimate.may_improve |= other->slot_count > 0 && !lost_keys_has_data_set(other);
+        if (lost_keys_has_data_set(other))
+            oldest = MAX(oldest, other->figures.uptime);
+    }
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other != node && lost_keys_has_data_set(other) &&
+            !lost_keys_may_have_restarted_empty(other, oldest)) {
+            estimate.keys =
+                MIN(estimate.keys, other->figures.keys * node->slot_count / other->slot_count);
+            has_loaded |= !recovery_started_empty(other);
+            intact++;
+        }
+    }
+    if (intact == 0 || !lost_keys_may_have_restarted_empty(node, has_loaded ? INT64_MAX : oldest))
+        estimate.keys = 0;
+    estimate.is_reliable = intact > 1 || strlen(node->figures.origin) == NODE_ID_LEN ||
+                           node->figures.uptime + STARTED_APART_S < oldest;
+    return estimate;
+}
+
+enum lost_keys_result lost_keys_find_empty_start(
+    const struct model *model, int index, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
-    if (!lost_keys_has_data_set(node) || node->shard < 0 || !recovery_started_empty(node) ||
+    if (!lost_keys_has_data_set(node) || node->shard < 0 || node->last_seen.was_cluster_filled ||
         strcmp(node->last_seen.run_id, node->run_id) == 0)
-        return false;
-    int64_t expected = lost_keys_estimate(model, node);
-    if (expected < EXPECTED_MIN || MAX(node->figures.keys, seen_keys) >= expected / SHARE)
-        return false;
-    struct format age, keys, estimate;
+        return LOST_KEYS_NONE;
+    struct lost_keys_estimate estimate = lost_keys_estimate(model, node);
+    if (estimate.keys < EXPECTED_MIN || node->figures.keys >= estimate.keys / SHARE)
+        return LOST_KEYS_NONE;
+    if (!estimate.is_reliable)
+        return estimate.may_improve ? LOST_KEYS_UNDECIDED : LOST_KEYS_NONE;
+    struct format age, keys, expected;
     *loss = lost_keys_event(&node->id, model->merged_wall, false);
     text_print(loss->text, sizeof loss->text,
         "shard %s may have lost its keys: %s was started without any data. After %s, it had %s, "
         "although the other shards suggest about %s",
         model->shards[node->shard].letter, finding_node_name(model, index).text,
         format_duration(&age, MAX(node->figures.uptime, 1) * 1000),
-        format_keys(&keys, node->figures.keys), format_count(&estimate, expected));
-    return true;
+        format_keys(&keys, node->figures.keys), format_count(&expected, estimate.keys));
+    return LOST_KEYS_LOST;
 }

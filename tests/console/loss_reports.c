@@ -317,6 +317,42 @@ Test(loss_reports, a_count_from_before_the_first_key_does_not_hide_a_loss, LONG_
     expect_estimated_loss();
 }
 
+Test(loss_reports, one_empty_shard_does_not_hide_another, LONG_TEST)
+{
+    restart_unseen_primary("k", false);
+    wait_until(20000, node_info_number(cluster->nodes[1], "uptime_in_seconds") > 4);
+    node_kill(cluster->nodes[2]);
+    node_restart(cluster->nodes[2]);
+    cluster_wait_ok(cluster, 20000);
+    slotctl("-p %d check", node_port(cluster->nodes[0]));
+    cr_expect_eq(count_in(slotctl_output, "may have lost its keys"), 2, "%s", slotctl_output);
+}
+
+Test(loss_reports, the_estimate_waits_for_a_primary_that_does_not_answer, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    restart_unseen_primary("k", false);
+    node_pause(cluster->nodes[2]);
+    slotctl("-p %d check", node_port(cluster->nodes[0]));
+    node_resume(cluster->nodes[2]);
+    expect_estimated_loss();
+}
+
+Test(loss_reports, a_shard_that_was_seen_empty_among_full_ones_has_lost_nothing, LONG_TEST)
+{
+    cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    int port = node_port(cluster->nodes[0]);
+    slotctl("-p %d check", port);
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(cluster->nodes[1], "OK", "FLUSHALL");
+    slotctl("-p %d check", port);
+    node_kill(cluster->nodes[1]);
+    node_restart(cluster->nodes[1]);
+    cluster_wait_ok(cluster, 20000);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("have lost"), "%s", slotctl_output);
+}
+
 Test(loss_reports, a_shard_that_hash_tags_leave_empty_has_lost_nothing, LONG_TEST)
 {
     restart_unseen_primary("{06S}", false);
