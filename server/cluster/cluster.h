@@ -59,14 +59,6 @@ struct cluster_config {
     struct cluster_names announce_names;
 };
 
-/* How a replica's data relates to the promotion of its primary. A former primary may have writes
- * that its successor never received. Its offset then belongs to another history. */
-enum data_age {
-    DATA_AGE_UNKNOWN,
-    DATA_BEFORE_PROMOTION, /* it has had no stream since that primary was elected */
-    DATA_AFTER_PROMOTION,  /* it has writes that the primary accepted after its promotion */
-};
-
 /* The state of this node's replication. */
 struct cluster_replication {
     uint64_t offset; /* a primary: bytes written to the stream; a replica: bytes processed */
@@ -83,7 +75,12 @@ struct cluster_replication {
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its
      * primary. */
     bool has_data;
-    enum data_age data_age;
+    /* A replica: it has had no stream since its primary was elected. It may have writes that this
+     * primary never received, and then its offset belongs to another history. */
+    bool has_missed_failover;
+    /* A replica: it has writes that a primary accepted with at least this config epoch, after its
+     * promotion. 0: not known. */
+    uint64_t write_epoch;
     /* A replica: the offset of the snapshot that it is checking or loading, but at least 1; 0: there
      * is none. */
     uint64_t snapshot_offset;

@@ -31,6 +31,9 @@ struct cluster {
     struct slot_moves slot_moves;
     struct blacklist blacklist;
     struct election election;
+    /* The config epoch of the last primary of this shard that this node has been, or has had a stream
+     * from. Valid while has_missed_failover (struct cluster_replication) is set. */
+    uint64_t replaced_epoch;
     bool has_loading_sibling; /* it will take over with more data (election.c) */
     struct manual_failover manual_failover;
     struct health health;

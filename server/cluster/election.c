@@ -112,13 +112,13 @@ uint64_t election_get_offset(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    if (replication->data_age != DATA_BEFORE_PROMOTION || primary == NULL)
+    if (!replication->has_missed_failover || primary == NULL)
         return replication->offset;
     uint64_t best = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (node_id_equal(&node->has_writes_of, &primary->id) && link_is_up(node) &&
-            !node_has(node, NODE_FAIL | NODE_PFAIL | NODE_NO_FAILOVER))
+        if (node->primary == primary && node->write_epoch > cluster->replaced_epoch &&
+            link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL | NODE_NO_FAILOVER))
             best = MAX(best, node->offset);
     }
     return best > 1 ? MIN(replication->offset, best - 1) : replication->offset;

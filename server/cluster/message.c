@@ -24,6 +24,7 @@ enum offset {
     AT_PRIMARY = 2128,
     AT_IP = 2168,
     AT_EXTENSIONS = 2214,
+    AT_WRITE_EPOCH = 2238,
     AT_OTHER_PORT = 2246,
     AT_BUS_PORT = 2248,
     AT_FLAGS = 2250,
@@ -367,6 +368,8 @@ static bool message_read_header(const char *at, struct message *message, struct 
     message->message_flags = (uint8_t)at[AT_MESSAGE_FLAGS];
     if ((message->message_flags & MESSAGE_HAS_EXTENSIONS) != 0)
         message->extension_count = message_get16(at + AT_EXTENSIONS);
+    if ((message->message_flags & MESSAGE_HAS_WRITE_EPOCH) != 0)
+        message->write_epoch = message_get64(at + AT_WRITE_EPOCH);
     if (!message_get_id(at + AT_SENDER, &message->sender))
         return error_set(error, "the sender's node ID is invalid");
     if (at[AT_PRIMARY] != '\0' && !message_get_id(at + AT_PRIMARY, &message->primary))
@@ -515,6 +518,8 @@ static void message_write_header(const struct message *message, char *at)
     uint8_t flags = message->message_flags;
     if (extensions > 0)
         flags |= MESSAGE_HAS_EXTENSIONS;
+    if (message->write_epoch != 0)
+        flags |= MESSAGE_HAS_WRITE_EPOCH;
     memcpy(at + AT_SIGNATURE, message_signature, sizeof(message_signature));
     message_put16(at + AT_VERSION, PROTOCOL_VERSION);
     message_put16(at + AT_PORT, message->address.port);
@@ -529,6 +534,7 @@ static void message_write_header(const struct message *message, char *at)
         memcpy(at + AT_PRIMARY, message->primary.text, NODE_ID_LEN);
     memcpy(at + AT_IP, message->address.ip, strlen(message->address.ip));
     message_put16(at + AT_EXTENSIONS, extensions);
+    message_put64(at + AT_WRITE_EPOCH, message->write_epoch);
     message_put16(at + AT_OTHER_PORT, message->other_port);
     message_put16(at + AT_BUS_PORT, message->address.bus_port);
     message_put16(at + AT_FLAGS, message->flags);

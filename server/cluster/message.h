@@ -33,8 +33,8 @@ enum message_flag { /* the message flags of the header */
     MESSAGE_PAUSED = 1,
     MESSAGE_FORCE_VOTE = 2,
     MESSAGE_HAS_EXTENSIONS = 4,
-    /* Only slotd knows the following ones. Any message of a replica: see DATA_AFTER_PROMOTION. */
-    MESSAGE_AFTER_PROMOTION = 16,
+    /* Only slotd knows the following ones. The header has a write_epoch. */
+    MESSAGE_HAS_WRITE_EPOCH = 16,
     /* MFSTART of a primary: its disk has failed (withdrawal.c). */
     MESSAGE_DISK_FAILED = 32,
     /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). MODULE:
@@ -97,12 +97,13 @@ struct message {
     uint64_t current_epoch;
     uint64_t config_epoch; /* of the sender, or of its primary */
     uint64_t offset;       /* replication offset of the sender */
+    uint64_t write_epoch;  /* see struct cluster_replication; in bytes that others leave zero */
     struct node_id sender;
     struct node_id primary;       /* empty: the sender is a primary */
     const struct slot_set *slots; /* of the sender, or of its primary */
     uint16_t flags;               /* of enum node_flag */
     bool is_down;                 /* the sender sees the cluster as down */
-    uint8_t message_flags;        /* of enum message_flag; message_encode() adds HAS_EXTENSIONS */
+    uint8_t message_flags;        /* of enum message_flag; message_encode() adds those named HAS_ */
 
     /* PING, PONG, MEET */
     uint16_t gossip_count;

@@ -68,17 +68,16 @@ struct cluster_node {
     int64_t disputed_time;    /* when it last claimed a slot of this node, with too old an epoch */
     uint64_t offset;          /* replication offset in its last message */
     int64_t offset_time;      /* when that arrived; 0: there was none since the start */
-    /* The primary whose own writes it had according to that message; otherwise not set. */
-    struct node_id has_writes_of;
-    int64_t created;        /* when it was added to the table */
-    int64_t ping_sent;      /* time of the PING that waits for its PONG; 0: none */
-    int64_t pong_received;  /* time of the last PONG, or of another sign of life */
-    int64_t data_received;  /* time of the last message of any type */
-    int64_t fail_time;      /* when it was flagged FAIL */
-    int64_t candidate_time; /* when it last asked for votes, or announced that; 0: never */
-    bool is_loading;        /* it was loading a snapshot at that time */
-    int64_t voted_time;     /* when this node last voted for one of its replicas */
-    uint64_t voted_epoch;   /* in which election that was */
+    uint64_t write_epoch;     /* in that message; see struct cluster_replication */
+    int64_t created;          /* when it was added to the table */
+    int64_t ping_sent;        /* time of the PING that waits for its PONG; 0: none */
+    int64_t pong_received;    /* time of the last PONG, or of another sign of life */
+    int64_t data_received;    /* time of the last message of any type */
+    int64_t fail_time;        /* when it was flagged FAIL */
+    int64_t candidate_time;   /* when it last asked for votes, or announced that; 0: never */
+    bool is_loading;          /* it was loading a snapshot at that time */
+    int64_t voted_time;       /* when this node last voted for one of its replicas */
+    uint64_t voted_epoch;     /* in which election that was */
     /* When the latest PING was sent that it has answered; 0: none. A replica of this node must also
      * have promised not to stand for election: see lease.c. */
     int64_t answered;

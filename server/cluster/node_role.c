@@ -59,6 +59,8 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
     cluster_log(cluster, LOG_NOTICE,
         "Configuration change detected. Reconfiguring myself as a replica of %s",
         node_label(claimer).text);
+    if (!cluster->host.replication(cluster->host.context).has_missed_failover)
+        cluster->replaced_epoch = node_shard_primary(cluster->myself)->config_epoch;
     node_role_set_replica(cluster, claimer);
     if (claimer->succeeds && cluster->role.data == PRIMARY_DATA_SAME)
         cluster->role.data = PRIMARY_DATA_ELECTED;

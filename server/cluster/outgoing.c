@@ -43,6 +43,7 @@ static struct message outgoing_make_header(
         .current_epoch = cluster->current_epoch,
         .config_epoch = owner->config_epoch,
         .offset = outgoing_get_offset(cluster, &replication),
+        .write_epoch = replication.write_epoch,
         .sender = myself->id,
         .slots = slots,
         .flags = (uint16_t)myself->flags,
@@ -52,10 +53,6 @@ static struct message outgoing_make_header(
     snprintf(message.address.ip, sizeof(message.address.ip), "%s", cluster->config.announce_ip);
     if (owner != myself)
         message.primary = owner->id;
-    /* The host may not have been told of a new primary yet. */
-    if (replication.data_age == DATA_AFTER_PROMOTION &&
-        node_id_equal(&cluster->role.primary, &owner->id))
-        message.message_flags |= MESSAGE_AFTER_PROMOTION;
     if (node_is_primary(myself) && cluster->manual_failover.deadline != 0 &&
         cluster->manual_failover.paused && health_may_hand_over(cluster))
         message.message_flags |= MESSAGE_PAUSED;

@@ -163,9 +163,7 @@ static void receive_from_member(struct cluster *cluster, const struct incoming *
     epoch_received(cluster, sender, in->message);
     sender->offset = in->message->offset;
     sender->offset_time = cluster->now;
-    sender->has_writes_of = in->message->message_flags & MESSAGE_AFTER_PROMOTION
-                                ? in->message->primary
-                                : (struct node_id){ "" };
+    sender->write_epoch = in->message->write_epoch;
     health_note_loaded(cluster, sender);
     manual_failover_offset_received(cluster, sender, in->message);
 }

@@ -432,7 +432,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     processes->is_slotd = lost_data_is_slotd(info);
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
     processes->offset = lost_data_find_number(info, "\nmaster_repl_offset:");
-    processes->promoted_offset = MAX(lost_data_find_number(info, "\nsecond_repl_offset:"), 1) - 1;
+    processes->promoted_offset = lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     processes->asked_ms = lost_data_find_number(info, "\nserver_time_usec:") / 1000;
@@ -548,7 +548,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
     processes->is_replica = processes->has_missed_flush = false;
-    processes->promoted_offset = 0;
+    processes->promoted_offset = -1;
     processes->asked[0] = '\0';
     bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok)

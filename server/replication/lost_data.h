@@ -47,7 +47,7 @@ struct lost_data_processes {
     bool is_slotd;   /* the process that was asked last */
     bool is_replica; /* the process that was asked last has a primary of its own */
     int64_t offset;  /* its replication offset; valid if is_replica */
-    /* Where the stream of its predecessor or of its RDB file ends; 0: not known. */
+    /* Where the stream of its predecessor or of its RDB file ends; negative: not known. */
     int64_t promoted_offset;
     bool has_logged_refusal; /* of INFO */
 };

@@ -18,6 +18,7 @@
 #include "server/replication/primary_link.h"
 
 #include "common/heartbeat.h"
+#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/replication/dual_channel.h"
@@ -107,21 +108,33 @@ static void primary_link_resume_failover(struct primary_link *link)
         primary_link_end_failover(link);
 }
 
-/* A file or a snapshot doesn't show where its last write is. */
-static void primary_link_note_data_age(struct primary_link *link)
+/* 0: the node isn't known as this node's primary, as outside a cluster. */
+static uint64_t primary_link_find_epoch(const struct node_id *id)
+{
+    const struct cluster_view *view = current_view_hold();
+    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
+    bool is_known = primary != CLUSTER_NO_NODE && node_id_equal(&view->nodes[primary].id, id);
+    uint64_t epoch = is_known ? view->nodes[primary].config_epoch : 0;
+    current_view_release(view);
+    return epoch;
+}
+
+/* A file or a snapshot doesn't show where its last write is, so its offset decides. If the primary
+ * doesn't report where it was promoted, only future writes are known to be its own. */
+static void primary_link_note_history(struct primary_link *link)
 {
     struct primary_stream *stream = &link->stream;
-    stream->promoted_offset = link->processes.promoted_offset;
+    int64_t promoted = link->processes.promoted_offset;
+    stream->promoted_offset = promoted >= 0 ? promoted : journal_offset(journal);
     int64_t lead = link->unseen_offset - stream->promoted_offset;
-    if (stream->data_age != DATA_AFTER_PROMOTION)
-        stream->data_age =
-            lead > 0 && !heartbeat_may_explain(lead) ? DATA_AFTER_PROMOTION : DATA_AGE_UNKNOWN;
-    primary_link_set_data_age(link->target.generation, stream->data_age);
+    if (lead > 0 && !heartbeat_may_explain(lead))
+        stream->write_epoch = stream->epoch;
+    primary_link_set_history(link->target.generation, false, stream->write_epoch);
 }
 
 static void primary_link_set_connected(struct primary_link *link)
 {
-    primary_link_note_data_age(link);
+    primary_link_note_history(link);
     data_set_set_foreign(false);
     data_set_set_contact_ms(0);
     link->connected_ms = clock_monotonic_ms();
@@ -231,7 +244,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
     switch (result) {
     case FULL_SYNC_DONE:
         link->stream.applier.written_offset = 0;
-        link->stream.data_age = DATA_AGE_UNKNOWN;
+        link->stream.write_epoch = 0;
         link->unseen_offset = answer->offset;
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
@@ -274,6 +287,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         }
         return END_RETRY;
     }
+    link->stream.epoch = primary_link_find_epoch(&link->target.node);
     struct journal_history history;
     struct data_set_stream loaded;
     struct lost_data_question question =
@@ -410,8 +424,8 @@ static void primary_link_take_target(struct primary_link *link)
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
     link->has_followed = link->is_sync_denied = false;
-    link->stream.data_age =
-        link->target.data == PRIMARY_DATA_ELECTED ? DATA_BEFORE_PROMOTION : DATA_AGE_UNKNOWN;
+    if (link->target.data == PRIMARY_DATA_OTHER)
+        link->stream.write_epoch = 0;
     link->promoted[0] = '\0';
     link->processes = (struct lost_data_processes){ "", "", "" };
 }
@@ -425,7 +439,9 @@ static void *primary_link_run(void *arg)
     while (!primary_link_is_stopping()) {
         primary_link_take_target(&link);
         if (link.target.host[0])
-            primary_link_set_data_age(link.target.generation, link.stream.data_age);
+            primary_link_set_history(link.target.generation,
+                link.target.data == PRIMARY_DATA_ELECTED && !link.has_followed,
+                link.stream.write_epoch);
         while (link.target.host[0] && role_generation() == link.target.generation) {
             struct error error = { "" };
             atomic_store(&is_retry_due, false);

@@ -124,11 +124,13 @@ void primary_link_set_lost_data(uint64_t generation, bool lost)
     pthread_mutex_unlock(&mutex);
 }
 
-void primary_link_set_data_age(uint64_t generation, enum data_age age)
+void primary_link_set_history(uint64_t generation, bool has_missed_failover, uint64_t write_epoch)
 {
     pthread_mutex_lock(&mutex);
-    if (primary_link_status_is_about(generation, true))
-        current.data_age = age;
+    if (primary_link_status_is_about(generation, true)) {
+        current.has_missed_failover = has_missed_failover;
+        current.write_epoch = write_epoch;
+    }
     pthread_mutex_unlock(&mutex);
 }
 

@@ -146,11 +146,11 @@ static enum applier_result primary_stream_apply_rest(
 
 static void primary_stream_note_writes(struct primary_stream *stream)
 {
-    if (stream->data_age == DATA_AFTER_PROMOTION ||
+    if (stream->write_epoch >= stream->epoch ||
         stream->applier.written_offset <= stream->promoted_offset)
         return;
-    stream->data_age = DATA_AFTER_PROMOTION;
-    primary_link_set_data_age(stream->socket->generation, stream->data_age);
+    stream->write_epoch = stream->epoch;
+    primary_link_set_history(stream->socket->generation, false, stream->write_epoch);
 }
 
 enum applier_result primary_stream_follow(struct primary_stream *stream, struct error *error)

@@ -3,7 +3,6 @@
 #ifndef SERVER_REPLICATION_PRIMARY_STREAM_H
 #define SERVER_REPLICATION_PRIMARY_STREAM_H
 
-#include "server/cluster/cluster.h"
 #include "server/replication/applier.h"
 #include "server/replication/primary_socket.h"
 
@@ -17,8 +16,9 @@ struct primary_stream {
     int64_t ack_ms;        /* the last acknowledgement to it */
     int64_t fsync_wanted;  /* offset that the primary waits for and that is not on disk yet; or 0 */
     bool is_first_awaited; /* no byte of the stream has come since the full sync */
-    int64_t promoted_offset; /* at which the primary's own writes begin; 0: not known */
-    enum data_age data_age;  /* of this node's data; copied to primary_link_status.h */
+    int64_t promoted_offset; /* later writes were accepted by the primary itself */
+    uint64_t epoch;       /* the primary's config epoch, as known before this connection's PSYNC */
+    uint64_t write_epoch; /* see struct cluster_replication; copied to primary_link_status.h */
 };
 
 /* Applies the stream until it ends, beginning with the bytes already in the socket's input. The

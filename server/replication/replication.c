@@ -106,18 +106,10 @@ static uint64_t replication_find_loaded_offset(void)
     return rdb > 0 ? (uint64_t)rdb : rdb == 0;
 }
 
-/* A copy of a primary that has restarted empty is not newer than any other data. */
-static enum data_age replication_find_data_age(const struct replication_status *status)
-{
-    struct node_id provisional = data_set_provisional();
-    return status->has_data && !node_id_is_set(&provisional) && !role_follow_is_pending()
-               ? primary_link_status().data_age
-               : DATA_AGE_UNKNOWN;
-}
-
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
+    struct primary_link_status link = primary_link_status();
     int64_t now = clock_unix_ms();
     bool link_up = status.state == REPLICATION_CONNECTED;
     int64_t age = -1;
@@ -137,7 +129,9 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
-        .data_age = replication_find_data_age(&status),
+        .has_missed_failover = link.has_missed_failover,
+        /* A copy of a primary that has restarted empty is not newer than any other data. */
+        .write_epoch = status.has_data && !node_id_is_set(&provisional) ? link.write_epoch : 0,
         .snapshot_offset = replication_find_snapshot_offset(),
         .primary_may_have_restarted = full_sync_primary_may_have_restarted(),
         .loaded_offset = replication_find_loaded_offset(),
