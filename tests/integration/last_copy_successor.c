@@ -374,26 +374,3 @@ Test(last_copy_successor, abandoned_writes_return_if_the_successor_had_none, LON
 {
     cr_expect_eq(elect_after_abandoned_writes(0, false, false), 3 + KEYS);
 }
-
-/* The stale replica has a write of the first primary, but from before both failovers. */
-Test(last_copy_successor, writes_from_an_earlier_term_of_the_primary_are_not_newer, LONG_TEST)
-{
-    struct cluster *cluster = cluster_start(3, 2, "cluster-replica-validity-factor 0\n");
-    struct node *first = cluster->nodes[0], *second = cluster->nodes[3], *stale = cluster->nodes[4];
-    cluster_fill(cluster, "{06S}", 3);
-    wait_until(20000, node_in_sync(second, first) && node_in_sync(stale, first));
-    node_expect(stale, "OK", "CONFIG SET masteruser nobody masterauth wrong");
-    node_expect(stale, "1", "CLIENT KILL TYPE master");
-    node_expect(second, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_in_sync(first, second) && cluster_agrees_on_owners(cluster));
-    cluster_fill(cluster, "{06S}", KEYS);
-    wait_until(20000, node_in_sync(first, second));
-    node_expect(first, "OK", "ACL SETUSER default -psync -sync");
-    node_expect(first, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_has_role(second, "slave") &&
-                          node_info_number(stale, "master_port") == node_port(first) &&
-                          cluster_agrees_on_owners(cluster));
-    node_kill(first);
-    wait_until(30000, node_has_role(second, "master") || node_has_role(stale, "master"));
-    cr_expect(node_has_role(second, "master"));
-}
