@@ -22,6 +22,16 @@ static void node_role_forget_successions(struct cluster *cluster)
         node_role_forget_succession(cluster->nodes.items[i]);
 }
 
+/* Redis 7.0 announces no shard ID, so its node ID stands in for one. Such a node continues this
+ * shard if it was a replica here, and has taken the slots. */
+static bool node_role_leads_other_shard(
+    const struct cluster *cluster, const struct cluster_node *node)
+{
+    bool has_no_id = !node->knows_shards && node_id_equal(&node->shard_id, &node->id);
+    return !node_id_equal(&cluster->myself->shard_id, &node->shard_id) &&
+           !(has_no_id && node->succeeds && node->succeeded_time != 0);
+}
+
 static void node_role_set_replica(struct cluster *cluster, struct cluster_node *primary)
 {
     struct cluster_node *myself = cluster->myself;
@@ -32,7 +42,7 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
     if (myself->primary != primary)
         ownership_end_all_moves(cluster); /* the new primary will report its own */
     node_set_primary(myself, primary);
-    bool is_other = !node_id_equal(&myself->shard_id, &primary->shard_id);
+    bool is_other = node_role_leads_other_shard(cluster, primary);
     if (is_other)
         cluster->role.data = PRIMARY_DATA_OTHER;
     if (is_other || primary->slot_count == 0) /* it was chosen although it has no slots */

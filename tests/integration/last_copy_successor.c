@@ -374,3 +374,19 @@ Test(last_copy_successor, abandoned_writes_return_if_the_successor_had_none, LON
 {
     cr_expect_eq(elect_after_abandoned_writes(0, false, false), 3 + KEYS);
 }
+
+/* Redis 7.0 announces no shard ID. */
+Test(last_copy_successor, data_of_a_primary_counts_for_a_successor_that_runs_redis, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(1u << 1, 1, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *next = cluster->nodes[1], *last = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(next, primary) && node_in_sync(last, primary));
+    node_expect(next, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_info_number(last, "master_port") == node_port(next) &&
+                          node_has_role(primary, "slave"));
+    node_kill(next);
+    node_expect(primary, "OK", "CLUSTER FAILOVER FORCE");
+    node_expect(last, "OK", "CLUSTER FAILOVER FORCE");
+}
