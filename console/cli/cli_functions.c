@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* "Function ... already exists" is a failure: another library has a function of that name. */
 static bool cli_functions_are_known(const char *error)
@@ -14,18 +15,22 @@ static bool cli_functions_are_known(const char *error)
     return strstr(error, "Library '") != NULL && strstr(error, "already exists") != NULL;
 }
 
+/* The servers accept name= in any case, and quotes around the name or the whole word. */
 struct bytes cli_functions_name(struct bytes code)
 {
-    size_t line = 0, len = 0;
+    size_t line = 0, start = 0;
     while (line < code.len && code.data[line] != '\n')
         line++;
-    const char *name = line > 0 ? memmem(code.data, line, "name=", 5) : NULL;
-    if (name == NULL)
+    while (start + 5 <= line && strncasecmp(code.data + start, "name=", 5) != 0)
+        start++;
+    start += 5;
+    if (start > line)
         return (struct bytes){ code.data, line };
-    name += 5;
-    while (name + len < code.data + line && !isspace((unsigned char)name[len]))
-        len++;
-    return (struct bytes){ name, len };
+    start += start < line && (code.data[start] == '"' || code.data[start] == '\'');
+    size_t end = start;
+    while (end < line && (isalnum((unsigned char)code.data[end]) || code.data[end] == '_'))
+        end++;
+    return (struct bytes){ code.data + start, end - start };
 }
 
 struct bytes cli_functions_code(const redisReply *library)

@@ -429,7 +429,8 @@ Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
     expect_end(1, "Function f already exists");
 
     node_expect(source, "OK", "FUNCTION FLUSH");
-    node_expect(source, "new", "FUNCTION LOAD %s", scratch_printf(library, "new", 3));
+    node_expect(source, "new", "FUNCTION LOAD %s",
+        "#!lua NAME=\"new\"\nredis.register_function('f', function() return 3 end)");
     start_import(source, "");
     expect_end(1, "has a different version of the function library new");
 }
