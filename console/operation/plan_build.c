@@ -400,16 +400,14 @@ static bool plan_build_is_full_source(const struct plan *plan, const struct mode
     return false;
 }
 
-/* What a node of the plan does with the keys that it receives in one step, or in all if `only` is
- * NULL. Sets `why` unless it has room. */
-static enum capacity_room plan_build_find_room(const struct plan *plan, const struct model *model,
-    int target, const struct plan_step *only, struct error *why)
+/* The keys that a node of the plan receives in one step, or in all if `only` is NULL. holder: that
+ * node, or one of its replicas. */
+static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
+    const struct model *model, int target, const struct plan_step *only,
+    const struct model_node *holder)
 {
-    int index = model_find_id(model, &plan->nodes[target].id);
     struct capacity_arrival arrival = { .reserve = PLAN_BUILD_MOVE_BYTES };
-    if (index == MODEL_NOBODY)
-        return CAPACITY_HAS_ROOM;
-    int64_t overhead = capacity_slot_overhead(model->nodes[index]);
+    int64_t overhead = capacity_slot_overhead(holder);
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         if (move.step->node != target || move.from == MODEL_NOBODY ||
             (only != NULL && move.step != only))
@@ -426,7 +424,35 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
     }
     if (arrival.is_upper_bound)
         arrival.keys = 0;
-    return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
+    return arrival;
+}
+
+/* What the node does with these keys. Sets `why` unless it has room. */
+static enum capacity_room plan_build_find_room(const struct plan *plan, const struct model *model,
+    int target, const struct plan_step *only, struct error *why)
+{
+    int index = model_find_id(model, &plan->nodes[target].id);
+    if (index == MODEL_NOBODY)
+        return CAPACITY_HAS_ROOM;
+    return capacity_check_arrival(model->nodes[index], plan->nodes[target].name,
+        plan_build_find_arrival(plan, model, target, only, model->nodes[index]), why);
+}
+
+/* A replica ignores its maxmemory until it is promoted. */
+static void plan_build_note_small_replicas(struct plan *plan, const struct model *model, int target)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica || !node_id_equal(&node->primary, &plan->nodes[target].id))
+            continue;
+        struct capacity_arrival arrival = plan_build_find_arrival(plan, model, target, NULL, node);
+        if (arrival.bytes > 0 &&
+            capacity_find_room(node, arrival.bytes, arrival.expiring) == CAPACITY_EVICTS)
+            plan_note(plan,
+                "warning: the keys may exceed the maxmemory of replica %s, which would then evict "
+                "some after a failover. Raise its limit first",
+                finding_node_name(model, i).text);
+    }
 }
 
 bool plan_build_evicts_at(const struct plan *plan, const struct model *model, int target)
@@ -465,6 +491,8 @@ void plan_note_memory(struct plan *plan, const struct model *model)
                 "%s is close to its maxmemory, and may evict some keys, because the move needs "
                 "memory there, too",
                 plan->nodes[n].name);
+        if (room == CAPACITY_HAS_ROOM)
+            plan_build_note_small_replicas(plan, model, n);
     }
     plan->memory_notes.end = strlen(plan->notes);
 }

@@ -284,6 +284,18 @@ Test(console_membership, an_addition_that_stopped_before_its_meet_can_be_undone)
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
 }
 
+Test(console_membership, a_move_warns_of_a_replica_that_would_evict_after_a_failover, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "maxmemory-policy allkeys-lru\n");
+    int port = node_port(cluster->nodes[0]);
+    node_expect(cluster->nodes[1], "*", "SETRANGE foo 20000000 x"); /* slot 12182 */
+    for (int is_small = 0; is_small <= 1; is_small++) {
+        node_expect(cluster->nodes[2], "OK", "CONFIG SET maxmemory %s", is_small ? "15mb" : "1gb");
+        slotctl("-p %d --dry-run reshard --to %d --range 12182", port, port);
+        cr_expect_eq(slotctl_printed("after a failover"), is_small, "%s", slotctl_output);
+    }
+}
+
 Test(console_membership, a_node_that_would_evict_keys_does_not_take_over)
 {
     struct cluster *cluster = start_cluster();
