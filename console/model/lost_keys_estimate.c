@@ -85,10 +85,12 @@ enum lost_keys_result lost_keys_find_empty_start(
         strcmp(node->last_seen.run_id, node->run_id) == 0)
         return LOST_KEYS_NONE;
     struct lost_keys_estimate estimate = lost_keys_estimate(model, node);
-    if (estimate.keys < EXPECTED_MIN || node->figures.keys >= estimate.keys / SHARE)
-        return LOST_KEYS_NONE;
-    if (!estimate.is_reliable)
-        return estimate.may_improve ? LOST_KEYS_UNDECIDED : LOST_KEYS_NONE;
+    bool is_short = estimate.keys >= EXPECTED_MIN && node->figures.keys < estimate.keys / SHARE;
+    /* After a power failure, a node without data is the first to answer. */
+    bool is_empty = node->figures.keys == 0 && lost_keys_may_have_restarted_empty(node, INT64_MAX);
+    if (!is_short || !estimate.is_reliable)
+        return estimate.may_improve && (is_short || is_empty) ? LOST_KEYS_UNDECIDED
+                                                              : LOST_KEYS_NONE;
     struct format age, keys, expected;
     *loss = lost_keys_event(&node->id, model->merged_wall, false);
     text_print(loss->text, sizeof loss->text,

@@ -328,13 +328,16 @@ Test(loss_reports, one_empty_shard_does_not_hide_another, LONG_TEST)
     cr_expect_eq(count_in(slotctl_output, "may have lost its keys"), 2, "%s", slotctl_output);
 }
 
-Test(loss_reports, the_estimate_waits_for_a_primary_that_does_not_answer, LONG_TEST)
+Test(loss_reports, the_estimate_waits_for_primaries_that_do_not_answer, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     restart_unseen_primary("k", false);
+    node_pause(cluster->nodes[0]);
     node_pause(cluster->nodes[2]);
-    slotctl("-p %d check", node_port(cluster->nodes[0]));
-    node_resume(cluster->nodes[2]);
+    for (int i = 0; i <= 2; i += 2) {
+        slotctl("-p %d check", node_port(cluster->nodes[1]));
+        node_resume(cluster->nodes[i]);
+    }
     expect_estimated_loss();
 }
 
