@@ -14,7 +14,7 @@ static const char conf[] = ME " 10.0.0.1:1@2 myself,master - 0 0 4 connected 0-1
                               "vars currentEpoch 4 lastVoteEpoch 0\n";
 
 /* primary: of the sender; NULL: it is one. */
-static void receive_ping(
+static void deliver_ping(
     struct cluster *cluster, const char *sender, const char *primary, uint64_t write_epoch)
 {
     struct slot_set slots = { 0 };
@@ -49,8 +49,8 @@ static uint64_t offset_beside_sibling(uint64_t write_epoch, bool has_missed_fail
             links[count++] = effect.link;
     for (size_t i = 0; i < count; i++)
         cluster_link_connected(cluster, links[i], NOW);
-    receive_ping(cluster, SUCCESSOR, NULL, 0);
-    receive_ping(cluster, SIBLING, SUCCESSOR, write_epoch);
+    deliver_ping(cluster, SUCCESSOR, NULL, 0);
+    deliver_ping(cluster, SIBLING, SUCCESSOR, write_epoch);
     uint64_t offset =
         election_get_offset(cluster, &(struct cluster_replication){ .offset = OWN_OFFSET,
                                          .has_missed_failover = has_missed_failover });
