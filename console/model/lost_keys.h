@@ -51,12 +51,10 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
  * aren't reported again. */
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
-/* Whether the cluster has enough keys to make a count of 0 in one shard meaningful. */
-bool lost_keys_is_cluster_filled(const struct model *model);
-/* For a primary without such a count: sets *loss if it has started empty, and has far fewer keys
- * than the other shards suggest. */
+/* Sets *loss if a primary has started empty since it was last seen, and has far fewer keys than the
+ * other shards suggest. seen_keys: the shard's last count, or 0; a high one makes this needless. */
 enum lost_keys_result lost_keys_find_empty_start(
-    const struct model *model, int index, struct model_event *loss);
+    const struct model *model, int index, int64_t seen_keys, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
 /* Whether one count of lost keys exceeds another by more than consoles usually differ. */

@@ -22,14 +22,6 @@ static bool lost_keys_has_data_set(const struct model_node *node)
            !node->figures.loading && node->figures.keys >= 0;
 }
 
-bool lost_keys_is_cluster_filled(const struct model *model)
-{
-    int64_t keys = 0;
-    for (size_t i = 0; i < model->node_count; i++)
-        keys += lost_keys_has_data_set(model->nodes[i]) ? model->nodes[i]->figures.keys : 0;
-    return keys >= EXPECTED_MIN;
-}
-
 /* slotd shows whether it had slots when it found no data. Otherwise the primary must have started
  * after another one. `oldest` is the longest uptime of a primary, in seconds. */
 static bool lost_keys_may_have_restarted_empty(const struct model_node *node, int64_t oldest)
@@ -42,7 +34,8 @@ static bool lost_keys_may_have_restarted_empty(const struct model_node *node, in
 }
 
 struct lost_keys_estimate {
-    int64_t keys;     /* the fewest that any intact shard suggests; 0: there is no such shard */
+    unsigned intact;  /* other shards that answer, and haven't restarted empty */
+    int64_t keys;     /* the fewest that any of them suggests; 0: there is no estimate */
     bool is_reliable; /* it rests on several shards, or the restart is certain */
     bool may_improve; /* a primary hasn't answered */
 };
@@ -52,7 +45,6 @@ static struct lost_keys_estimate lost_keys_estimate(
 {
     struct lost_keys_estimate estimate = { .keys = INT64_MAX };
     int64_t oldest = 0;
-    unsigned intact = 0;
     bool has_loaded = false; /* another primary: then all may have restarted at the same time */
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
@@ -67,30 +59,32 @@ static struct lost_keys_estimate lost_keys_estimate(
             estimate.keys =
                 MIN(estimate.keys, other->figures.keys * node->slot_count / other->slot_count);
             has_loaded |= !recovery_started_empty(other);
-            intact++;
+            estimate.intact++;
         }
     }
-    if (intact == 0 || !lost_keys_may_have_restarted_empty(node, has_loaded ? INT64_MAX : oldest))
+    if (estimate.intact == 0 ||
+        !lost_keys_may_have_restarted_empty(node, has_loaded ? INT64_MAX : oldest))
         estimate.keys = 0;
-    estimate.is_reliable = intact > 1 || strlen(node->figures.origin) == NODE_ID_LEN ||
+    estimate.is_reliable = estimate.intact > 1 || strlen(node->figures.origin) == NODE_ID_LEN ||
                            node->figures.uptime + STARTED_APART_S < oldest;
     return estimate;
 }
 
 enum lost_keys_result lost_keys_find_empty_start(
-    const struct model *model, int index, struct model_event *loss)
+    const struct model *model, int index, int64_t seen_keys, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
-    if (!lost_keys_has_data_set(node) || node->shard < 0 || node->last_seen.was_cluster_filled ||
+    if (!lost_keys_has_data_set(node) || node->shard < 0 ||
+        !lost_keys_may_have_restarted_empty(node, INT64_MAX) ||
         strcmp(node->last_seen.run_id, node->run_id) == 0)
         return LOST_KEYS_NONE;
     struct lost_keys_estimate estimate = lost_keys_estimate(model, node);
-    bool is_short = estimate.keys >= EXPECTED_MIN && node->figures.keys < estimate.keys / SHARE;
+    int64_t most = MAX(node->figures.keys, seen_keys);
+    bool is_short = estimate.keys >= EXPECTED_MIN && most < estimate.keys / SHARE;
     /* After a power failure, a node without data is the first to answer. */
-    bool is_empty = node->figures.keys == 0 && lost_keys_may_have_restarted_empty(node, INT64_MAX);
+    bool may_be_short = is_short || most == 0 || (estimate.intact == 0 && most < EXPECTED_MIN);
     if (!is_short || !estimate.is_reliable)
-        return estimate.may_improve && (is_short || is_empty) ? LOST_KEYS_UNDECIDED
-                                                              : LOST_KEYS_NONE;
+        return estimate.may_improve && may_be_short ? LOST_KEYS_UNDECIDED : LOST_KEYS_NONE;
     struct format age, keys, expected;
     *loss = lost_keys_event(&node->id, model->merged_wall, false);
     text_print(loss->text, sizeof loss->text,

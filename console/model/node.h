@@ -223,7 +223,6 @@ struct model_last_seen {
     bool is_split;     /* the node was a last copy, or the primary of one, so their data differed */
     bool is_refilled;  /* that primary had restarted empty, so none of its data was from the copy */
     bool is_remainder; /* it was down, and had lost most slots since its keys were counted */
-    bool was_cluster_filled; /* see lost_keys_is_cluster_filled */
     enum model_saving saving;
 };
 

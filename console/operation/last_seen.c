@@ -56,7 +56,6 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .is_split = json_is_true(json_object_get(json, "is_split")),
         .is_refilled = json_is_true(json_object_get(json, "is_refilled")),
         .is_remainder = json_is_true(json_object_get(json, "is_remainder")),
-        .was_cluster_filled = json_is_true(json_object_get(json, "was_cluster_filled")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
     text_print(seen.replid2, sizeof seen.replid2, "%s", replid2 != NULL ? replid2 : "");
@@ -95,7 +94,6 @@ static bool last_seen_is_current(const struct model *model, int index)
     return !now.is_split && !seen->is_split && strcmp(seen->run_id, node->run_id) == 0 &&
            seen->saving == model_node_saving(node) && seen->saved_at == figures->saved_at &&
            seen->had_surplus == last_seen_has_surplus(model, node) &&
-           seen->was_cluster_filled == lost_keys_is_cluster_filled(model) &&
            strcmp(seen->replid, figures->replid) == 0 &&
            lost_keys_has_same_slots(seen, lost_keys_find_slot_owner(model, index)) &&
            seen->highest_database == capacity_highest_database(node) &&
@@ -132,7 +130,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i,s:s,s:b}",
+                         "s:i,s:I,s:i,s:s}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -144,8 +142,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    last_seen_has_surplus(model, node), "is_split", now.is_split, "is_refilled",
                    now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
                    (json_int_t)figures->saved_at, "highest_database",
-                   (int)capacity_highest_database(node), "origin", figures->origin,
-                   "was_cluster_filled", lost_keys_is_cluster_filled(model))) == 0;
+                   (int)capacity_highest_database(node), "origin", figures->origin)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

@@ -341,19 +341,15 @@ Test(loss_reports, the_estimate_waits_for_primaries_that_do_not_answer, LONG_TES
     expect_estimated_loss();
 }
 
-Test(loss_reports, a_shard_that_was_seen_empty_among_full_ones_has_lost_nothing, LONG_TEST)
+Test(loss_reports, a_shard_that_is_refilled_and_emptied_again_is_reported_again, LONG_TEST)
 {
-    cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
-    int port = node_port(cluster->nodes[0]);
-    slotctl("-p %d check", port);
+    restart_unseen_primary("k", false);
+    expect_estimated_loss();
     cluster_fill(cluster, "k", KEYS);
-    node_expect(cluster->nodes[1], "OK", "FLUSHALL");
-    slotctl("-p %d check", port);
     node_kill(cluster->nodes[1]);
     node_restart(cluster->nodes[1]);
     cluster_wait_ok(cluster, 20000);
-    slotctl("-p %d check", port);
-    cr_expect_not(slotctl_printed("have lost"), "%s", slotctl_output);
+    expect_estimated_loss();
 }
 
 Test(loss_reports, a_shard_that_hash_tags_leave_empty_has_lost_nothing, LONG_TEST)
