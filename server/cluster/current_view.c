@@ -91,3 +91,13 @@ bool current_view_delays_syncs(void)
     current_view_release(view);
     return delays;
 }
+
+bool current_view_leads_other_shard(const struct node_id *id)
+{
+    const struct cluster_view *view = current_view_hold();
+    uint16_t node = view != NULL ? cluster_view_find(view, bytes_of(id->text)) : CLUSTER_NO_NODE;
+    bool leads = node != CLUSTER_NO_NODE && view->nodes[node].slot_count > 0 &&
+                 node != view->myself && node != view->nodes[view->myself].primary;
+    current_view_release(view);
+    return leads;
+}

@@ -19,5 +19,7 @@ struct node_id current_view_shard_in_effect(void);
 void current_view_put_shard_into_effect(void);
 /* The field delays_syncs of the current view; false outside a cluster. Any thread. */
 bool current_view_delays_syncs(void);
+/* Whether that node has slots, and is neither this node nor its primary. */
+bool current_view_leads_other_shard(const struct node_id *id);
 
 #endif

@@ -53,9 +53,19 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
     cluster_changed_synced(cluster);
 }
 
+/* Two shards can have the same ID: Redis keeps it in CLUSTER RESET, and a Redis 7.0 node may have led
+ * both. But two primaries with slots never have the same data, unless one is replacing the other. */
+static bool node_role_leaves_primary(const struct cluster *cluster, const struct cluster_node *next)
+{
+    const struct cluster_node *old = cluster->myself->primary;
+    return old != NULL && old != next && old->slot_count > 0 &&
+           !(node_is_failed(old) && next->succeeded_time != 0);
+}
+
 void node_role_become_replica(struct cluster *cluster, struct cluster_node *primary)
 {
-    if (node_is_primary(cluster->myself)) /* it is empty, even if it still has that shard's ID */
+    /* A primary is empty, even if it still has that shard's ID. */
+    if (node_is_primary(cluster->myself) || node_role_leaves_primary(cluster, primary))
         cluster->role.data = PRIMARY_DATA_OTHER;
     node_role_set_replica(cluster, primary);
     outgoing_pong_to_all(cluster); /* instead of waiting for the next pings */

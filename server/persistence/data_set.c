@@ -45,7 +45,7 @@ static struct {
 } provisional;
 /* The shard that this replica has left, while the data is still a copy of that shard's. */
 static struct former_shard {
-    struct node_id id; /* not set: there is none */
+    struct node_id id, primary; /* not set: there is none */
     int64_t offset;
 } former_shard;
 
@@ -237,7 +237,7 @@ void data_set_set_synced_offset(int64_t offset)
     pthread_mutex_unlock(&mutex);
 }
 
-void data_set_change_shard(void)
+void data_set_change_shard(const struct node_id *old_primary)
 {
     struct node_id from = current_view_shard_in_effect();
     const struct cluster_view *view = current_view_hold();
@@ -245,8 +245,10 @@ void data_set_change_shard(void)
     current_view_release(view);
     pthread_mutex_lock(&mutex);
     if (data_set_synced_offset() >= 0)
-        former_shard = (struct former_shard){ from, data_set_synced_offset() };
-    bool returns = node_id_is_set(&to) && node_id_equal(&former_shard.id, &to);
+        former_shard = (struct former_shard){ from, *old_primary, data_set_synced_offset() };
+    /* Two shards can have the same ID. */
+    bool returns = node_id_is_set(&to) && node_id_equal(&former_shard.id, &to) &&
+                   !current_view_leads_other_shard(&former_shard.primary);
     atomic_store(&synced_offset, returns ? former_shard.offset : -1);
     pthread_mutex_unlock(&mutex);
 }

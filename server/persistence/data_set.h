@@ -52,7 +52,7 @@ void data_set_set_synced_offset(int64_t offset);
 /* This replica moves from the shard in effect to that of the newest view (current_view.h). The
  * offset becomes -1, unless the replica returns to the shard whose data it still has. In the bus
  * thread. */
-void data_set_change_shard(void);
+void data_set_change_shard(const struct node_id *old_primary);
 /* The replication offset at which the append-only file loaded at startup ends. -1: none was read,
  * or its base is from a server that doesn't record the offset. Any thread. */
 int64_t data_set_aof_offset(void);

@@ -27,6 +27,7 @@ struct primary_link {
     bool had_empty_snapshot;              /* the present process has sent one without keys */
     bool is_sync_denied;                  /* SYNC was refused: use one connection for now */
     bool has_followed;                    /* there has been a stream from this target */
+    bool has_changed_shard;               /* and has had no stream since */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     /* The process that got PSYNC FAILOVER as a replica, if any; its reply may have been lost. */
     char promoted[LOST_DATA_RUN_ID + 1];

@@ -169,6 +169,7 @@ static bool primary_link_continue(struct primary_link *link, const struct stream
 static enum end primary_link_apply(struct primary_link *link, struct error *error)
 {
     link->has_followed = true;
+    link->has_changed_shard = false;
     link->is_sync_denied = false;
     link->had_empty_snapshot = false;
     link->doubted_ms = 0;
@@ -216,6 +217,9 @@ static struct stream_position primary_link_trusted_position(
                               "restarted from an empty RDB file, probably after FLUSHALL");
         return (struct stream_position){ "", 0 };
     }
+    /* A Redis or Valkey replica that is reset keeps its replication history, but not its keys. */
+    if (link->has_changed_shard && data_set_synced_offset() < 0)
+        return (struct stream_position){ "", 0 };
     if (!data_set_is_foreign() || !(link->processes.may_have_json || link->processes.is_slotd) ||
         link->target.failover)
         return *have;
@@ -424,8 +428,10 @@ static void primary_link_take_target(struct primary_link *link)
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
     link->has_followed = link->is_sync_denied = false;
-    if (link->target.data == PRIMARY_DATA_OTHER)
+    if (link->target.data == PRIMARY_DATA_OTHER) {
         link->stream.write_epoch = 0;
+        link->has_changed_shard |= current_view_leads_other_shard(&before.node);
+    }
     link->promoted[0] = '\0';
     link->processes = (struct lost_data_processes){ "", "", "" };
 }

@@ -133,6 +133,7 @@ static bool role_apply_wanted(bool may_wait)
     slot_queue_leave(&role_waiter);
     pthread_mutex_lock(&mutex);
     bool was_replica = target.host[0], will = wanted.host[0];
+    struct node_id old_primary = target.node;
     role_set_target(&wanted);
     if (was_replica && !will) {
         promotions++;
@@ -147,7 +148,7 @@ static bool role_apply_wanted(bool may_wait)
     data_set_set_serving(!will);
     if (will && wanted.data == PRIMARY_DATA_OTHER) {
         if (was_replica && !loading)
-            data_set_change_shard();
+            data_set_change_shard(&old_primary);
         else /* a former primary is empty, and a load may have ended after the change of shard */
             data_set_set_synced_offset(-1);
     }

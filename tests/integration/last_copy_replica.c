@@ -201,6 +201,49 @@ Test(last_copy_replica, replica_that_returns_from_another_shard_still_has_its_da
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* The sibling keeps its replication history in the reset, and Redis 8 also its shard ID. */
+static void join_former_sibling(bool can_sync)
+{
+    struct cluster *cluster =
+        cluster_start(1, 1, "%srepl-ping-replica-period 3600\nrepl-timeout 7200\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct node *sibling = cluster_add_node(cluster, node_find_peer("redis"));
+    cluster_meet_node(cluster, sibling);
+    const char *shard = scratch_printf("%s", node_text(primary, "CLUSTER MYSHARDID"));
+    wait_until(
+        20000, strcmp(node_text(sibling, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
+    wait_until(20000, strcmp(node_text(sibling, "CLUSTER MYSHARDID"), shard) == 0);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary) && node_in_sync(sibling, primary) &&
+                          cluster_sees(replica, sibling, "slave"));
+    node_expect(sibling, "OK", "CLUSTER RESET SOFT");
+    cluster_meet_node(cluster, sibling);
+    const char *line = scratch_printf("%d,,shard-id=%s", node_port(sibling) + 10000, shard);
+    wait_until(30000, cluster_sees(replica, sibling, "master") &&
+                          strstr(file_read(node_path(replica, "nodes.conf"), NULL), line));
+    if (!can_sync)
+        node_expect(sibling, "OK", "ACL SETUSER default -psync -sync");
+    wait_until(
+        20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(sibling)), "OK") == 0);
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(sibling));
+    if (can_sync) {
+        wait_until(20000, node_info_is(replica, "master_link_status", "up"));
+        node_expect(replica, "0", "DBSIZE");
+    } else {
+        node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+    }
+}
+
+Test(last_copy_replica, keys_of_another_shard_with_the_same_id_are_no_copy, LONG_TEST)
+{
+    join_former_sibling(false);
+}
+
+Test(last_copy_replica, history_of_another_shard_is_not_continued, LONG_TEST)
+{
+    join_former_sibling(true);
+}
+
 /* What it has on its disk counts, also without the primary. */
 static void restart_without_primary(const char *config, bool has_data)
 {
@@ -560,8 +603,7 @@ Test(last_copy_replica, flush_just_after_a_complete_load_is_not_undone, LONG_TES
     node_kill(primary);
     node_restart(primary);
     /* A primary that may have been replaced closes the connection instead of replying. */
-    wait_until(20000, (node_try(primary, "FLUSHALL"),
-                          node_calls(primary, "flushall") > 0));
+    wait_until(20000, (node_try(primary, "FLUSHALL"), node_calls(primary, "flushall") > 0));
     node_resume(replica);
     wait_until(20000, count_copies(replica) == 1 || node_has_role(replica, "master"));
     cr_expect(node_has_role(replica, "slave"));
