@@ -37,11 +37,13 @@ static bool cli_databases_are_there(
         there &= reply_is_temporary(nodes.items[i].reply) || nodes.items[i].error[0] == '\0';
         databases->is_denied |= reply_error_is(nodes.items[i].reply, "NOPERM");
     }
-    select[1] = BYTES("0"); /* these connections are shared */
+    /* These connections are shared. One that can't return to database 0 must be closed, or that
+     * database's keys would be written to the selected one. */
+    select[1] = BYTES("0");
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++)
-        if (reply_error_is(nodes.items[i].reply, "BUSY"))
-            client_node_abort(cli_connection(cli, &nodes.items[i].address), "is running a script");
+        if (reply_is_error(nodes.items[i].reply))
+            client_node_abort(cli_connection(cli, &nodes.items[i].address), "has refused SELECT 0");
     cli_nodes_free(&nodes);
     return there;
 }

@@ -220,6 +220,20 @@ Test(console_restore, import_says_that_select_is_denied, CASE_TEST)
         "%s", slotctl_output);
 }
 
+Test(console_restore, import_keeps_databases_apart_if_select_0_is_denied, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_owner("cluster-databases 4\n");
+    node_expect(source, "OK", "SET key zero");
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET other three");
+    node_expect(target, "OK", "ACL SETUSER default -select +select|3");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(target), node_address(source)), 0, "%s",
+        slotctl_output);
+    node_expect(target, "[key]", "KEYS *");
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(target, "[other]", "KEYS *");
+}
+
 Test(console_restore, import_continues_after_a_value_that_is_too_large, VARIANT_TEST)
 {
     struct node *source = node_start("rdbcompression no\n"),
