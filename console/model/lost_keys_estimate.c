@@ -22,11 +22,19 @@ static bool lost_keys_has_data_set(const struct model_node *node)
            !node->figures.loading && node->figures.keys >= 0;
 }
 
+/* INFO is enough here. The save rules are unknown to a user who may not run CONFIG GET. */
+static bool lost_keys_has_loaded_nothing(const struct model_node *node)
+{
+    return recovery_started_empty(node) ||
+           (!model_node_is_slotd(node) && node->figures.loaded_keys == 0 &&
+               node->figures.aof == MODEL_AOF_OFF);
+}
+
 /* slotd shows whether it had slots when it found no data. Otherwise the primary must have started
  * after another one. `oldest` is the longest uptime of a primary, in seconds. */
 static bool lost_keys_may_have_restarted_empty(const struct model_node *node, int64_t oldest)
 {
-    if (!recovery_started_empty(node))
+    if (!lost_keys_has_loaded_nothing(node))
         return false;
     return model_node_is_slotd(node) && node->figures.loaded_nothing
                ? strlen(node->figures.origin) == NODE_ID_LEN
@@ -58,7 +66,7 @@ static struct lost_keys_estimate lost_keys_estimate(
             !lost_keys_may_have_restarted_empty(other, oldest)) {
             estimate.keys =
                 MIN(estimate.keys, other->figures.keys * node->slot_count / other->slot_count);
-            has_loaded |= !recovery_started_empty(other);
+            has_loaded |= !lost_keys_has_loaded_nothing(other);
             estimate.intact++;
         }
     }

@@ -308,6 +308,8 @@ Test(loss_reports, the_first_check_reports_a_shard_that_has_come_back_empty, CAS
 {
     setenv("SERVER", "redis-server", 1);
     restart_unseen_primary("k", false);
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "ACL SETUSER default -config");
     expect_estimated_loss();
 }
 
