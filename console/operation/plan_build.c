@@ -218,10 +218,11 @@ static bool plan_build_check_empty(
     if (node->view.line_count > 1)
         return plan_build_refuse_member(model, node, error);
     if (node->figures.keys > 0) {
+        struct format keys;
         return error_set(error,
-            "%.100s holds %lld keys, and a new node must be empty. Before you delete them, run "
+            "%.100s holds %s, and a new node must be empty. Before you delete them, run "
             "SAVE there and copy its RDB file: slotctl restore FILE adds them to a cluster",
-            where, (long long)node->figures.keys);
+            where, format_keys(&keys, node->figures.keys));
     }
     if (model_view_own(&node->view)->range_count > 0) {
         return error_set(error,

@@ -127,7 +127,9 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     const char *reason = node->figures.loading ? "it is still loading its data" : node->trouble;
     text_print(why, sizeof why,
         "%s may have keys in these slots, but didn't report how many: %.200s",
-        finding_node_name(model, unknown).text, reason[0] != '\0' ? reason : "try again");
+        finding_node_name(model, unknown).text,
+        reason[0] != '\0' ? reason
+                          : "try again, as a user who may count the keys of all databases");
     return plan_repair_may_lose(repair, why);
 }
 
