@@ -6,6 +6,7 @@
 #include "server/persistence/data_set.h"
 #include "server/replication/full_sync.h"
 #include "server/replication/lost_data.h"
+#include "server/replication/primary_link_status.h"
 #include "server/replication/primary_stream.h"
 #include "server/replication/role.h"
 
@@ -28,7 +29,8 @@ struct primary_link {
     bool is_sync_denied;                  /* SYNC was refused: use one connection for now */
     bool has_followed;                    /* there has been a stream from this target */
     bool has_changed_shard;               /* and has had no stream since */
-    int failed_loads;                     /* consecutive snapshots that could not be loaded */
+    enum primary_link_succession succession;
+    int failed_loads; /* consecutive snapshots that could not be loaded */
     /* The process that got PSYNC FAILOVER as a replica, if any; its reply may have been lost. */
     char promoted[LOST_DATA_RUN_ID + 1];
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */

@@ -129,7 +129,7 @@ static void primary_link_note_history(struct primary_link *link)
     int64_t lead = link->unseen_offset - stream->promoted_offset;
     if (lead > 0 && !heartbeat_may_explain(lead))
         stream->write_epoch = stream->epoch;
-    primary_link_set_history(link->target.generation, false, stream->write_epoch);
+    primary_link_set_history(link->target.generation, PRIMARY_LINK_SAME, stream->write_epoch);
 }
 
 static void primary_link_set_connected(struct primary_link *link)
@@ -170,6 +170,7 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
 {
     link->has_followed = true;
     link->has_changed_shard = false;
+    link->succession = PRIMARY_LINK_SAME;
     link->is_sync_denied = false;
     link->had_empty_snapshot = false;
     link->doubted_ms = 0;
@@ -428,6 +429,13 @@ static void primary_link_take_target(struct primary_link *link)
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
     link->has_followed = link->is_sync_denied = false;
+    if (!link->target.host[0])
+        link->succession = PRIMARY_LINK_SAME;
+    else if (link->target.data == PRIMARY_DATA_ELECTED)
+        link->succession = PRIMARY_LINK_ELECTED;
+    else if (link->succession == PRIMARY_LINK_SAME && node_id_is_set(&before.node) &&
+             link->target.data == PRIMARY_DATA_SAME)
+        link->succession = PRIMARY_LINK_CHANGED;
     if (link->target.data == PRIMARY_DATA_OTHER) {
         link->stream.write_epoch = 0;
         link->has_changed_shard |= current_view_leads_other_shard(&before.node);
@@ -445,9 +453,8 @@ static void *primary_link_run(void *arg)
     while (!primary_link_is_stopping()) {
         primary_link_take_target(&link);
         if (link.target.host[0])
-            primary_link_set_history(link.target.generation,
-                link.target.data == PRIMARY_DATA_ELECTED && !link.has_followed,
-                link.stream.write_epoch);
+            primary_link_set_history(
+                link.target.generation, link.succession, link.stream.write_epoch);
         while (link.target.host[0] && role_generation() == link.target.generation) {
             struct error error = { "" };
             atomic_store(&is_retry_due, false);

@@ -124,11 +124,12 @@ void primary_link_set_lost_data(uint64_t generation, bool lost)
     pthread_mutex_unlock(&mutex);
 }
 
-void primary_link_set_history(uint64_t generation, bool has_missed_failover, uint64_t write_epoch)
+void primary_link_set_history(
+    uint64_t generation, enum primary_link_succession succession, uint64_t write_epoch)
 {
     pthread_mutex_lock(&mutex);
     if (primary_link_status_is_about(generation, true)) {
-        current.has_missed_failover = has_missed_failover;
+        current.succession = succession;
         current.write_epoch = write_epoch;
     }
     pthread_mutex_unlock(&mutex);

@@ -5,16 +5,23 @@
 
 #include "server/replication/replication.h"
 
+/* Whether the primary has changed since this replica last had a stream. */
+enum primary_link_succession {
+    PRIMARY_LINK_SAME, /* or it hasn't changed since the start */
+    PRIMARY_LINK_CHANGED,
+    PRIMARY_LINK_ELECTED, /* the new primary has replaced the old one */
+};
+
 struct primary_link_status {
     enum replication_state state;
     int64_t last_io_ms;    /* Unix time of the last byte from the primary; 0: none */
     int64_t down_since_ms; /* Unix time; 0: it is up, or never was */
     bool ever_connected;
-    bool has_missed_failover; /* see struct cluster_replication */
-    uint64_t write_epoch;     /* likewise */
-    bool lost_data;           /* the primary has come back without data that this replica has */
-    bool info_refused;        /* by the primary, when this replica last connected */
-    char failure[512];        /* why the connection is down; empty: no failure is known */
+    enum primary_link_succession succession;
+    uint64_t write_epoch; /* see struct cluster_replication */
+    bool lost_data;       /* the primary has come back without data that this replica has */
+    bool info_refused;    /* by the primary, when this replica last connected */
+    char failure[512];    /* why the connection is down; empty: no failure is known */
     /* The full sync that is under way: bytes of the snapshot (0: not known), bytes received, and
      * the Unix time of the last ones. */
     int64_t sync_total, sync_read, sync_io_ms;
@@ -47,7 +54,8 @@ void primary_link_status_reset(uint64_t generation, bool replica);
 /* For the thread of primary_link.c. */
 void primary_link_set_state(uint64_t generation, enum replication_state state);
 void primary_link_set_lost_data(uint64_t generation, bool lost);
-void primary_link_set_history(uint64_t generation, bool has_missed_failover, uint64_t write_epoch);
+void primary_link_set_history(
+    uint64_t generation, enum primary_link_succession succession, uint64_t write_epoch);
 void primary_link_set_info_refused(uint64_t generation, bool refused);
 void primary_link_set_failure(uint64_t generation, const char *text, bool given_up);
 void primary_link_count_bytes(size_t received);

@@ -150,7 +150,7 @@ static void primary_stream_note_writes(struct primary_stream *stream)
         stream->applier.written_offset <= stream->promoted_offset)
         return;
     stream->write_epoch = stream->epoch;
-    primary_link_set_history(stream->socket->generation, false, stream->write_epoch);
+    primary_link_set_history(stream->socket->generation, PRIMARY_LINK_SAME, stream->write_epoch);
 }
 
 enum applier_result primary_stream_follow(struct primary_stream *stream, struct error *error)

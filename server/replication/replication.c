@@ -27,6 +27,7 @@
 #include "server/replication/wait.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
+#include "server/script/libraries.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/periodic.h"
@@ -72,8 +73,12 @@ struct replication_status replication_status(void)
         .primary_lost_data = link.lost_data };
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
+    /* An empty node has nothing to save, and only a shard ID says that it belongs here. */
+    bool is_empty_newcomer = link.succession != PRIMARY_LINK_SAME && data_set_count_keys() == 0 &&
+                             libraries_count() == 0;
     status.has_data =
-        !status.is_replica || (synced >= 0 && replication_is_copy_of(&target.node, link.lost_data));
+        !status.is_replica ||
+        (synced >= 0 && !is_empty_newcomer && replication_is_copy_of(&target.node, link.lost_data));
     if (status.has_data)
         status.offset = !status.is_replica || journal_backlog(journal).active
                             ? journal_offset(journal)
@@ -129,7 +134,7 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
-        .has_missed_failover = link.has_missed_failover,
+        .has_missed_failover = link.succession == PRIMARY_LINK_ELECTED,
         /* A copy of a primary that has restarted empty is not newer than any other data. */
         .write_epoch = status.has_data && !node_id_is_set(&provisional) ? link.write_epoch : 0,
         .snapshot_offset = replication_find_snapshot_offset(),

@@ -390,3 +390,33 @@ Test(last_copy_successor, data_of_a_primary_counts_for_a_successor_that_runs_red
     node_expect(primary, "OK", "CLUSTER FAILOVER FORCE");
     node_expect(last, "OK", "CLUSTER FAILOVER FORCE");
 }
+
+/* The returning node is a primary without slots until it has given up waiting for its successor. */
+Test(last_copy_successor, former_primary_keeps_the_offset_of_its_append_only_file, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "appendonly yes\ncluster-node-timeout 3000\n");
+    struct node *former = cluster->nodes[0], *successor = cluster->nodes[3];
+    cluster_fill(cluster, "{06S}", KEYS);
+    wait_until(20000, node_in_sync(successor, former));
+    node_kill(former);
+    wait_until(30000, cluster_sees(cluster->nodes[1], successor, "master") &&
+                          cluster_sees(cluster->nodes[2], successor, "master"));
+    node_kill(successor);
+    node_restart(former);
+    wait_until(30000, node_has_role(former, "slave"));
+    cr_expect_gt(node_info_number(former, "slave_repl_offset"), KEYS);
+}
+
+Test(last_copy_successor, empty_replica_has_no_copy_of_a_primary_that_it_has_never_followed,
+    LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *next = cluster->nodes[1], *last = cluster->nodes[2];
+    wait_until(20000, node_in_sync(next, primary) && node_in_sync(last, primary));
+    node_expect(next, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_info_number(last, "master_port") == node_port(next));
+    wait_until(20000, strcmp(node_text(next, "SET key value"), "OK") == 0);
+    wait_until(20000, node_log_has(last, "NOPERM"));
+    node_expect(last, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+}
