@@ -287,24 +287,13 @@ static bool data_set_has_own_keys(const struct cluster_view *view)
     return found;
 }
 
-/* Two shards can have the same ID, so a replica may have joined one with the keys of the other. */
-static bool data_set_has_only_foreign_keys(const struct cluster_view *view)
-{
-    uint16_t primary = view->nodes[view->myself].primary;
-    bool imports = view->importing_from[0] != CLUSTER_NO_NODE ||
-                   cluster_view_next_change(view->importing_from, 0) < SLOT_COUNT;
-    return primary != CLUSTER_NO_NODE && view->nodes[primary].slot_count > 0 && !imports &&
-           data_set_count_keys() > 0 && !data_set_has_own_keys(view);
-}
-
 /* Files of redis-server don't name a shard, nor does an append-only file that began empty. */
 static bool data_set_is_of_my_shard(void)
 {
     const struct cluster_view *view = current_view_hold();
     bool mine = view == NULL ||
                 (last_file.names_shard
-                        ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0 &&
-                              !data_set_has_only_foreign_keys(view)
+                        ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
                         : data_set_has_own_keys(view));
     current_view_release(view);
     return mine;
