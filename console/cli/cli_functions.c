@@ -28,8 +28,9 @@ struct bytes cli_functions_name(struct bytes code)
         return (struct bytes){ code.data, line };
     start += start < line && (code.data[start] == '"' || code.data[start] == '\'');
     size_t end = start;
-    while (end < line && (isalnum((unsigned char)code.data[end]) || code.data[end] == '_'))
+    while (end < line && !isspace((unsigned char)code.data[end]))
         end++;
+    end -= end > start && (code.data[end - 1] == '"' || code.data[end - 1] == '\'');
     return (struct bytes){ code.data + start, end - start };
 }
 
@@ -104,6 +105,12 @@ bool cli_functions_check_versions(
             ok = error_set(error,
                 "%s has a different version of the function library %.*s; --replace overwrites it",
                 other->name, BYTES_SHOWN(name, 80));
+        for (size_t j = 0; ok && j < nodes.count; j++)
+            if (reply_error_is(nodes.items[j].reply, "NOPERM"))
+                ok = error_set(error,
+                    "%s refuses FUNCTION LIST, so its function libraries can't be compared; "
+                    "--replace overwrites them",
+                    nodes.items[j].name);
     }
     cli_nodes_free(&nodes);
     return ok;

@@ -435,6 +435,20 @@ Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
     expect_end(1, "has a different version of the function library new");
 }
 
+Test(console_follow, a_target_that_cannot_be_inspected_is_refused, CASE_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() end)");
+    node_expect(target->nodes[0], "OK", "ACL SETUSER default -function|list");
+    start_import(source, "");
+    expect_end(1, "refuses FUNCTION LIST");
+    node_expect(target->nodes[0], "OK", "ACL SETUSER default +@all -info");
+    start_import(source, "--replace --accept-loss");
+    expect_end(1, "doesn't answer INFO");
+}
+
 /* Deletions don't keep an import from finishing, and each needs a round of at least 100 ms. */
 Test(console_follow, only_an_enter_after_the_first_copy_finishes)
 {
