@@ -1,5 +1,5 @@
 /* All requests are written before the replies are read, so one round trip is enough for any number
- * of keys. */
+ * of keys. Only a change of the database needs another. */
 #include "server/command/migrate_send.h"
 
 #include "server/snapshot/rdb_payload.h"
@@ -11,6 +11,7 @@
 #include "server/sys/temporary.h"
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     CHUNK = 64 * 1024, /* bytes that are collected before they are written */
@@ -25,7 +26,7 @@ struct sending {
     struct migrate_connection *connection;
     struct buffer out;
     struct temporary memory; /* of `out` */
-    bool selects;            /* a SELECT was sent */
+    int unread;              /* replies to AUTH and SELECT */
     size_t answered;         /* replies to RESTORE that were read */
     bool refused;            /* the other node replied with an error, which is in `failure` */
     bool excluded;           /* that error was for AUTH or SELECT */
@@ -57,12 +58,13 @@ static void migrate_send_preamble(struct sending *sending)
             argv[argc++] = target->user;
         argv[argc++] = target->password;
         resp_write_command(&sending->out, argv, argc);
+        sending->unread++;
     }
-    sending->selects = sending->connection->database != target->database;
-    if (sending->selects) {
+    if (sending->connection->database != target->database) {
         char digits[NUMBER_TEXT_MAX];
         struct bytes number = { digits, number_format(digits, target->database) };
         resp_write_command(&sending->out, (struct bytes[]){ BYTES("SELECT"), number }, 2);
+        sending->unread++;
     }
 }
 
@@ -103,7 +105,6 @@ static void migrate_send_ask_replicas(struct sending *sending, int64_t replicas)
 
 static bool migrate_send_requests(struct sending *sending, struct migrate_item *items, size_t count)
 {
-    migrate_send_preamble(sending);
     for (size_t i = 0; i < count; i++) {
         items[i].asked = migrate_send_restore(sending, items[i].entry);
         if (!migrate_send_flush(sending, CHUNK))
@@ -225,16 +226,23 @@ static bool migrate_send_await_replica(struct sending *sending)
     }
 }
 
+static bool migrate_send_read_preamble(struct sending *sending)
+{
+    for (bool success; sending->unread > 0; sending->unread--) {
+        if (!migrate_send_read_reply(sending, &success))
+            return false;
+        sending->excluded |= !success;
+    }
+    return true;
+}
+
 static bool migrate_send_read_replies(
     struct sending *sending, struct migrate_item *items, size_t count)
 {
-    bool authenticated = true, selected = true, restored;
-    if (sending->target->password.data && !migrate_send_read_reply(sending, &authenticated))
+    if (!migrate_send_read_preamble(sending))
         return false;
-    if (sending->selects && !migrate_send_read_reply(sending, &selected))
-        return false;
-    sending->excluded = !authenticated || !selected;
     for (size_t i = 0; i < count; i++) {
+        bool restored;
         if (!items[i].asked)
             continue;
         if (!migrate_send_read_reply(sending, &restored))
@@ -256,6 +264,14 @@ static void migrate_send_fail(struct sending *sending, const char *what)
  * connection. It has restored the keys before that value, so its replies are read even then. */
 static bool migrate_send_exchange(struct sending *sending, struct migrate_item *items, size_t count)
 {
+    migrate_send_preamble(sending);
+    /* If SELECT failed, keys sent along with it would be restored into another database. */
+    if (MAX(sending->connection->database, 0) != sending->target->database) {
+        if (!migrate_send_flush(sending, 1) || !migrate_send_read_preamble(sending))
+            return false;
+        if (sending->excluded)
+            return true;
+    }
     if (migrate_send_requests(sending, items, count))
         return migrate_send_read_replies(sending, items, count);
     if (sending->status == MIGRATE_CONNECTION_BROKEN) {
@@ -286,11 +302,13 @@ static enum migrate_result migrate_send_attempt(
     temporary_free(&sending->memory, &sending->out);
     for (size_t i = 0; i < count; i++)
         items[i].unconfirmed = items[i].accepted && target->replicated && !sending->confirmed;
+    if (done && sending->excluded) { /* the next MIGRATE must not inherit this user */
+        migrate_connection_close(sending->connection);
+        return MIGRATE_BROKEN;
+    }
     if (done) {
-        sending->connection->database = sending->refused ? -1 : target->database;
+        sending->connection->database = target->database;
         migrate_connection_keep(sending->connection);
-        if (sending->excluded)
-            return MIGRATE_BROKEN;
         return sending->refused ? MIGRATE_REFUSED : MIGRATE_SENT;
     }
     migrate_connection_abort(sending->connection);

@@ -13,7 +13,7 @@ struct migrate_connection {
     struct migrate_connection *next; /* in the list of kept connections */
     char *host, *port;               /* owned */
     struct transport transport;      /* with TLS if tls-cluster was set when it was opened */
-    int64_t database;                /* selected at the other node; -1: unknown */
+    int64_t database;                /* selected at the other node; -1: none yet, so it uses 0 */
     bool awaits_replica;             /* the other node has one that is expected to confirm keys */
     int64_t missed_offset;           /* which its replicas didn't acknowledge in time; 0: none */
     int64_t tools;                   /* its replicas that can't take over, as last reported */

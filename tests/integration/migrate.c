@@ -94,6 +94,33 @@ Test(migrate, moves_keys_to_another_database)
     node_expect(target, "[1, 2]", "MGET a b");
 }
 
+Test(migrate, a_refused_select_puts_no_key_into_another_database, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start("");
+    const char *refused = "-ERR Target instance replied with error: *";
+    int port = node_port(target);
+    node_expect(source, "OK", "MSET a 1 b 2");
+    node_expect(source, refused, "MIGRATE 127.0.0.1 %d a 99 5000", port);
+    node_expect(target, "OK", "ACL SETUSER default -select +select|3");
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d a 3 5000", port);
+    node_expect(source, refused, "MIGRATE 127.0.0.1 %d b 0 5000", port);
+    node_expect(source, "[b]", "KEYS *");
+    node_expect(target, "0", "DBSIZE");
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(target, "[a]", "KEYS *");
+}
+
+Test(migrate, a_refused_user_does_not_stay_logged_in, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start("");
+    int port = node_port(target);
+    node_expect(source, "OK", "SET a 1");
+    node_expect(target, "OK", "ACL SETUSER ann on nopass ~* +@all -select");
+    node_expect(source, "-ERR Target instance replied with error: NOPERM*",
+        "MIGRATE 127.0.0.1 %d a 3 5000 AUTH2 ann x", port);
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d a 3 5000", port);
+}
+
 Test(migrate, moves_keys_that_are_named_like_options)
 {
     struct node *source = node_start(""), *target = node_start("requirepass keys\n");
