@@ -1,6 +1,7 @@
 #include "server/script/library.h"
 
 #include "common/memory.h"
+#include "common/words.h"
 #include "server/script/libraries.h"
 #include "server/script/script_flags.h"
 #include "server/script/script_reply.h"
@@ -213,35 +214,6 @@ int library_register_function(lua_State *L)
 
 /* ---- A new library ---- */
 
-/* Takes the next word of the first line. False: there is none, or a quote is not closed and *open
- * is set. */
-static bool library_next_header_word(struct bytes *line, struct buffer *word, bool *open)
-{
-    word->len = 0;
-    while (line->len > 0 && isspace((unsigned char)line->data[0])) {
-        line->data++;
-        line->len--;
-    }
-    if (line->len == 0)
-        return false;
-    char quote = '\0';
-    while (line->len > 0) {
-        char c = line->data[0];
-        if (!quote && isspace((unsigned char)c))
-            break;
-        line->data++;
-        line->len--;
-        if (!quote && (c == '"' || c == '\''))
-            quote = c;
-        else if (c == quote)
-            quote = '\0';
-        else
-            buffer_append_char(word, c);
-    }
-    *open = quote != '\0';
-    return !*open;
-}
-
 /* Reads the first line, "#!lua name=x". */
 static bool library_read_header(struct library *library, size_t *start, struct error *error)
 {
@@ -252,32 +224,29 @@ static bool library_read_header(struct library *library, size_t *start, struct e
     if (!end)
         return error_set(error, "Invalid library metadata");
     *start = (size_t)(end - code.data);
-    struct bytes line = { code.data, *start };
-    struct buffer word = { 0 };
-    char *engine = NULL;
-    bool ok = true, open = false;
-    library_next_header_word(&line, &word, &open);
-    buffer_terminate(&word);
-    engine = memory_copy_text(word.data + 2);
-    while (ok && library_next_header_word(&line, &word, &open)) {
-        buffer_terminate(&word);
+    struct words words;
+    if (!words_split((struct bytes){ code.data, *start }, &words))
+        return error_set(error, "Invalid library metadata");
+    struct bytes engine = { words.items[0].data + 2, words.items[0].len - 2 };
+    bool ok = true;
+    for (size_t i = 1; ok && i < words.count; i++) {
+        struct bytes word = words.items[i];
         if (word.len < 5 || strncasecmp(word.data, "name=", 5) != 0)
-            ok = error_set(error, "Invalid metadata value given: %s", word.data);
+            ok = error_set(error, "Invalid metadata value given: %.*s", BYTES_SHOWN(word, 200));
         else if (library->name)
             ok = error_set(error, "Invalid metadata value, name argument was given multiple times");
+        else if (memchr(word.data, '\0', word.len) != NULL)
+            ok = error_set(error, "%s", library_name_rule);
         else
-            library->name = memory_copy_text(word.data + 5);
+            library->name = library_copy_text((struct bytes){ word.data + 5, word.len - 5 });
     }
-    if (ok && open)
-        ok = error_set(error, "Invalid library metadata");
     if (ok && !library->name)
         ok = error_set(error, "Library name was not given");
     if (ok && !library_is_name(bytes_of(library->name)))
         ok = error_set(error, "%s", library_name_rule);
-    if (ok && !bytes_is(bytes_of(engine), "lua"))
-        ok = error_set(error, "Engine '%s' not found", engine);
-    buffer_free(&word);
-    free(engine);
+    if (ok && !bytes_is(engine, "lua"))
+        ok = error_set(error, "Engine '%.*s' not found", BYTES_SHOWN(engine, 200));
+    words_free(&words);
     return ok;
 }
 
