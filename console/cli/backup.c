@@ -332,8 +332,10 @@ static void backup_print_plan(const struct backup *backup)
     for (size_t i = 0; i < backup->count; i++) {
         const struct backup_shard *shard = &backup->shards[i];
         struct format keys;
-        cli_print(backup->cli, "  %s  %s, about %s, from %s %s\n", shard->file,
-            format_slots(&shard->slots).text, format_keys(&keys, shard->expected),
+        bool is_counted = shard->run_id[0] != '\0';
+        cli_print(backup->cli, "  %s  %s, %s%s, from %s %s\n", shard->file,
+            format_slots(&shard->slots).text, is_counted ? "about " : "",
+            is_counted ? format_keys(&keys, shard->expected) : "an unknown number of keys",
             shard->from_replica ? "replica" : "primary", shard->source_name);
         json_array_append_new(shards, backup_shard_to_json(shard));
     }

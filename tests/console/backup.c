@@ -130,6 +130,14 @@ Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
     cr_expect_not(file_exists(scratch_path("bad/backup.json")));
 }
 
+Test(console_backup, the_plan_gives_no_key_count_without_info, CASE_TEST)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "ACL SETUSER default -info");
+    slotctl("-p %d backup %s --dry-run", node_port(node), scratch_path("backup"));
+    cr_expect(slotctl_printed("an unknown number of keys"), "%s", slotctl_output);
+}
+
 Test(console_backup, a_forgotten_primary_is_saved_too)
 {
     struct cluster *cluster = cluster_start(3, 0, at_once);
