@@ -6,6 +6,7 @@
 #include "console/client/client.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
+#include "console/operation/last_seen.h"
 #include "console/tui/action.h"
 #include "console/tui/app.h"
 #include "console/tui/events_page.h"
@@ -260,8 +261,12 @@ static void prompt_run_output(struct tui *tui, const struct bytes *arguments, si
 
 static void prompt_run_dismiss(struct tui *tui, const struct bytes *arguments, size_t count)
 {
-    if (tui->live != NULL)
-        lost_keys_dismiss(tui->live, client_wall_clock());
+    if (tui->live == NULL)
+        return;
+    lost_keys_dismiss(tui->live, client_wall_clock());
+    if (!last_seen_update(tui->live, true))
+        tui_show_message(tui, MODEL_BAD,
+            "dismissed only in this dashboard: slotctl can't write to its state directory");
 }
 
 static void prompt_run_changes(struct tui *tui, const struct bytes *arguments, size_t count)

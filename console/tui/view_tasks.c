@@ -268,9 +268,8 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
         if (operation_about_can_undo(entry->about, tui->live, NULL))
             choice_dialog_add_row(dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1,
                 "undo %u%s", entry->number,
-                json_object_get(entry->state, "is_blocked") != NULL
-                    ? " (fix its error first)"
-                    : "");
+                json_object_get(entry->state, "is_blocked") != NULL ? " (fix its error first)"
+                                                                    : "");
     }
     choice_dialog_open(tui, dialog, view_tasks_resume, NULL);
 }

@@ -51,6 +51,17 @@ Test(loss_reports, lost_keys_are_reported)
     cr_expect_not(slotctl_finds(options, "keys-lost", "problem", ""), "%s", slotctl_output);
 }
 
+Test(loss_reports, the_dashboard_says_that_it_cannot_save_a_dismissal, LONG_TEST)
+{
+    struct node *node = node_start_owner("");
+    struct terminal *terminal = terminal_start(
+        160, 24, "", "env XDG_STATE_HOME=/dev/null %s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "0 keys");
+    press(terminal, ":", ":");
+    enter(terminal, "dismiss", "dismissed only in this dashboard");
+    terminal_end(terminal);
+}
+
 static int count_in(const char *text, const char *part)
 {
     int count = 0;
