@@ -52,7 +52,8 @@ struct cluster_node {
     unsigned replica_count;
     bool succeeds;          /* it was a replica of this node's shard when it became a primary */
     bool has_left_shard;    /* it is another shard, but kept this shard ID: see node_role.c */
-    int64_t succeeded_time; /* when it first took over slots of this node's shard; 0: it hasn't */
+    bool has_taken_slots;   /* of this node's shard, since this process started */
+    int64_t succeeded_time; /* when it was first seen to replace this shard's primary; 0: never */
     uint64_t config_epoch;
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
     uint64_t claimed_epoch;    /* the config epoch in its last PING or PONG as a primary; 0: none */

@@ -12,7 +12,7 @@ enum { ANNOUNCE_DELAY = 150 };
 
 static void node_role_forget_succession(struct cluster_node *node)
 {
-    node->succeeds = node->has_left_shard = false;
+    node->succeeds = node->has_left_shard = node->has_taken_slots = false;
     node->succeeded_time = 0;
 }
 
@@ -97,13 +97,15 @@ static void node_role_shard_learned(struct cluster *cluster, struct cluster_node
 }
 
 /* A former replica of this shard may lead another one by now. The best evidence is the shard ID
- * that it has announced with its present epoch; then whether it has taken slots of this shard. */
+ * that it has announced with its present epoch. But two shards can have the same ID, so unless that
+ * differs, a node that has taken slots of this shard goes first. */
 static int node_role_rate_successor(const struct cluster *cluster, const struct cluster_node *node)
 {
     int rating = node->succeeded_time != 0;
-    if (node->knows_shards && node->shard_epoch >= node->config_epoch)
-        rating += node_id_equal(&node->shard_id, &cluster->myself->shard_id) ? 2 : -2;
-    return rating;
+    bool has_id = node->knows_shards && node->shard_epoch >= node->config_epoch;
+    if (has_id && !node_id_equal(&node->shard_id, &cluster->myself->shard_id))
+        return rating - 2;
+    return rating + 2 * has_id + 3 * node->has_taken_slots;
 }
 
 /* Whether the node has left this shard. Another ID alone doesn't show that: the replicas of
@@ -127,16 +129,20 @@ struct cluster_node *node_role_find_successor(const struct cluster *cluster)
 {
     struct cluster_node *best = NULL;
     int best_rating = INT_MIN;
+    bool awaits_taker = false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
         int rating = node_role_rate_successor(cluster, node);
+        awaits_taker |= node->has_taken_slots && node_role_awaits_shard(cluster, node);
         if (!node->succeeds || !node_votes(node) || node_role_has_new_shard(cluster, node) ||
             rating < best_rating)
             continue;
         best = rating > best_rating ? node : NULL;
         best_rating = rating;
     }
-    return best != NULL && !node_role_awaits_shard(cluster, best) ? best : NULL;
+    if (best == NULL || node_role_awaits_shard(cluster, best))
+        return NULL;
+    return best->has_taken_slots || !awaits_taker ? best : NULL;
 }
 
 bool node_role_awaits_successor(const struct cluster *cluster)

@@ -419,6 +419,7 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         claimer->defended_time = cluster->now;
         ownership_defend(cluster, epoch);
     }
+    claimer->has_taken_slots |= losses.lost > 0;
     if (claimer->succeeds && losses.lost > 0 && claimer->succeeded_time == 0)
         claimer->succeeded_time = cluster->now;
     if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself))

@@ -299,6 +299,36 @@ Test(cluster_state_replicas, a_former_replica_that_leads_another_shard_is_not_th
     }
 }
 
+/* Node 0 hears of the failover from node 2, then from node 1, and last from its successor. */
+Test(cluster_state_replicas, another_shard_with_the_same_id_is_not_the_successor)
+{
+    for (unsigned is_known = 0; is_known < 2; is_known++) { /* the successor, as a replica */
+        struct sim *sim = sim_create_formed(4, 3, 16);
+        sim_cluster(sim, 1)->myself->shard_id = sim_cluster(sim, 0)->myself->shard_id;
+        sim_run(sim, 2 * TIMEOUT);
+        sim_kill(sim, 0);
+        take_over(sim, 3);
+        sim_set_keys(sim, 0, 5, true);
+        sim_cut(sim, 1, 0, true);
+        sim_cut(sim, 3, 0, true);
+        sim_start(sim, 0);
+        struct cluster_node *successor = sim_node_seen_by(sim, 0, 3);
+        if (!is_known) {
+            node_set_primary(successor, NULL);
+            successor->flags = (successor->flags & ~(unsigned)NODE_REPLICA) | NODE_PRIMARY;
+            successor->shard_id = successor->id;
+        }
+        sim_run(sim, 500);
+        sim_cut(sim, 1, 0, false);
+        sim_run(sim, 1500);
+        cr_expect_null(sim_cluster(sim, 0)->myself->primary);
+        sim_heal(sim);
+        sim_run(sim, TIMEOUT);
+        cr_expect_eq(sim_cluster(sim, 0)->myself->primary, successor);
+        sim_free(sim);
+    }
+}
+
 /* A replica that was in sync may have them from an import that its primary didn't report. */
 Test(cluster_state_replicas, keys_in_other_slots_are_leftovers_after_a_takeover_without_a_sync)
 {
