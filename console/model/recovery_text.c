@@ -369,8 +369,8 @@ struct finding_text recovery_describe_alternative(
                  "start it before the takeover";
     } else if (recovery->has_saved_more) {
         format = "it is safer to back up the replica's keys and start %s again, because it was "
-                 "last seen with a newer RDB file "
-                 "(see slotctl check). If that file is gone, don't start it before the takeover";
+                 "last seen with a newer RDB file (see slotctl check). If that file is gone, don't "
+                 "start it before the takeover";
     } else if (recovery->file_may_be_newer &&
                recovery_has_only_snapshot(model->nodes[recovery->replica])) {
         format =
@@ -382,8 +382,8 @@ struct finding_text recovery_describe_alternative(
                  "before the takeover";
     } else if (recovery->is_lagging) {
         format = "if the RDB file of %s is newer than the replica's data, start that node instead "
-                 "(slotctl check shows "
-                 "how to tell). Otherwise, copy its files, and don't start it before the takeover";
+                 "(slotctl check shows how to tell). Otherwise, copy its files, and don't start it "
+                 "before the takeover";
     } else if (recovery->file_may_be_newer) {
         format =
             "don't start %s before the takeover, unless its last successful save began after the "
@@ -391,8 +391,8 @@ struct finding_text recovery_describe_alternative(
             "replica's keys, and start it instead";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "copy the files of %s, and don't start it before the takeover, unless it was "
-                 "writing a complete append-only "
-                 "file: then back up the replica's keys, and start it with appendonly yes instead";
+                 "writing a complete append-only file: then back up the replica's keys, and start "
+                 "it with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks, but don't "
                  "start it before the takeover";
@@ -637,8 +637,7 @@ static struct finding_text recovery_describe_newer_file(
     else if (recovery->is_lagging)
         text_print(text.text, sizeof text.text,
             "has an RDB file with a repl-id that begins with %.8s, and a repl-offset of at least "
-            "%lld (slotd-check-rdb "
-            "and redis-check-rdb show both)",
+            "%lld (slotd-check-rdb and redis-check-rdb show both)",
             own->replid, (long long)own->offset);
     else if (recovery->is_disconnected_early)
         text_print(text.text, sizeof text.text,

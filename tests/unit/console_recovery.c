@@ -190,6 +190,9 @@ Test(console_recovery, the_file_of_a_primary_may_be_newer_than_a_lagging_replica
         cr_expect(
             strstr(other.text, unsaved > 0 ? "start that node instead" : "keys and start 7001"),
             "%s", other.text);
+        outage_expect_advice(model, "slots-not-served", "start it again: its RDB file");
+        its->aof = MODEL_AOF_INCOMPLETE;
+        outage_expect_advice(model, "slots-not-served", "start it again with appendonly no: ");
     }
 }
 
