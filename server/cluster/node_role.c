@@ -28,8 +28,8 @@ static bool node_role_leads_other_shard(
     const struct cluster *cluster, const struct cluster_node *node)
 {
     bool has_no_id = !node->knows_shards && node_id_equal(&node->shard_id, &node->id);
-    return !node_id_equal(&cluster->myself->shard_id, &node->shard_id) &&
-           !(has_no_id && node->succeeds && node->succeeded_time != 0);
+    return node->has_left_shard || (!node_id_equal(&cluster->myself->shard_id, &node->shard_id) &&
+                                       !(has_no_id && node->succeeds && node->succeeded_time != 0));
 }
 
 static void node_role_set_replica(struct cluster *cluster, struct cluster_node *primary)
@@ -263,6 +263,14 @@ static void node_role_check_succession(
         return;
     node_role_forget_succession(node);
     node->has_left_shard = has_my_id;
+}
+
+void node_role_restored(struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        if (node_votes(cluster->nodes.items[i]))
+            node_role_check_succession(
+                cluster, cluster->nodes.items[i], &cluster->nodes.items[i]->slots);
 }
 
 void node_role_become_primary(struct cluster *cluster)

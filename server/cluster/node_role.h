@@ -41,6 +41,8 @@ void node_role_check(struct cluster *cluster);
 
 /* Other nodes' roles. */
 
+/* After nodes.conf has been read: notes which primaries lead another shard with this shard's ID. */
+void node_role_restored(struct cluster *cluster);
 /* The header of the node's message says what it is. */
 void node_role_received(
     struct cluster *cluster, struct cluster_node *node, const struct message *message);

@@ -400,8 +400,10 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     bool any_taken = false;
     if (claimer == cluster->myself)
         return;
-    if (claimer->has_left_shard && ownership_takes_whole_shard(cluster, epoch, claimed))
-        claimer->has_left_shard = false; /* it has rejoined the shard while this node was away */
+    /* If it has given up its own slots, it has rejoined the shard while this node was away. */
+    if (claimer->has_left_shard && ownership_takes_whole_shard(cluster, epoch, claimed) &&
+        !slot_set_overlaps(claimed, &claimer->slots))
+        claimer->has_left_shard = false;
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
     bool is_of_my_shard = !claimer->has_left_shard && node_id_is_set(&claimer->shard_id) &&
                           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);

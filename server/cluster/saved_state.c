@@ -94,6 +94,7 @@ bool saved_state_restore(struct cluster *cluster, const struct topology *saved, 
         if ((saved->nodes[i].flags & NODE_MYSELF) != 0)
             saved_state_restore_moves(cluster, &saved->nodes[i]);
     cluster->slots.leftovers = saved->leftovers;
+    node_role_restored(cluster);
     cluster_log(cluster, LOG_NOTICE, "Node configuration loaded, I'm %s", cluster->myself->id.text);
     return true;
 }

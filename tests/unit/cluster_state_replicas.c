@@ -302,12 +302,16 @@ Test(cluster_state_replicas, a_former_replica_that_leads_another_shard_is_not_th
 /* Node 0 hears of the failover from node 2, then from node 1, and last from its successor. */
 Test(cluster_state_replicas, another_shard_with_the_same_id_is_not_the_successor)
 {
-    for (unsigned is_known = 0; is_known < 2; is_known++) { /* the successor, as a replica */
+    for (unsigned i = 0; i < 4; i++) {
+        bool is_known = i % 2 == 1; /* the successor, as a replica */
+        bool has_received_slot = i >= 2;
         struct sim *sim = sim_create_formed(4, 3, 16);
         sim_cluster(sim, 1)->myself->shard_id = sim_cluster(sim, 0)->myself->shard_id;
         sim_run(sim, 2 * TIMEOUT);
         sim_kill(sim, 0);
         take_over(sim, 3);
+        if (has_received_slot)
+            move_empty_slot(sim, 6, 3, 1);
         sim_set_keys(sim, 0, 5, true);
         sim_cut(sim, 1, 0, true);
         sim_cut(sim, 3, 0, true);
