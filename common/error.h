@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 struct error {
-    char text[512];
+    char text[768];
 };
 
 /* Writes the sentence as text_print does. error may be NULL. Always returns false, so that a

@@ -435,7 +435,9 @@ Test(console_restore, keys_that_cannot_be_restored_are_counted)
     cr_assert_eq(mkdir(scratch_path("journal"), 0700), 0);
     file_write_text(scratch_path("journal/appendonly.aof.1.incr.aof"), "");
     cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), scratch_folder()), 2);
-    cr_expect(slotctl_printed("contains an append-only file"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("contains an append-only file") &&
+                  slotctl_printed("can bring back deleted keys"),
+        "%s", slotctl_output);
     node_expect(one, "0", "DBSIZE");
     json_t *restore = slotctl_json(
         1, "-p %d restore %s --yes --from-database 0", node_port(one), scratch_path("dump.rdb"));
