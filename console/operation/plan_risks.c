@@ -489,12 +489,20 @@ bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, st
            error_set(error, "a target has received keys in some of these slots");
 }
 
+static bool plan_risks_cleans_up(const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].resumed)
+            return true;
+    return plan->kind == PLAN_REPAIR;
+}
+
 static void plan_risks_note_losses(struct plan *plan, const struct model *model)
 {
     struct error warning;
     int restarted = interrupted_find_restarted(model);
     bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
-    lacks_arrivals |= plan->kind == PLAN_REPAIR && warning.text[0] != '\0';
+    lacks_arrivals |= plan_risks_cleans_up(plan) && warning.text[0] != '\0';
     plan->may_have_lost_keys |=
         restarted != MODEL_NOBODY || lacks_arrivals || model->move_loss[0] != '\0';
     if (model->move_loss[0] != '\0')

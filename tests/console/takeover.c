@@ -273,6 +273,31 @@ Test(console_takeover, keys_may_be_lost_if_slotctl_is_killed_with_the_target, LO
     expect_unrecorded_keys_to_be_reported(SIGKILL);
 }
 
+/* No key is missing, but after a power failure nothing proves that. */
+Test(console_takeover, fix_does_not_call_a_move_repaired_that_may_have_lost_keys, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(
+        2, 1, "appendonly yes\ncluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(source);
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    slotctl_wait_clean(cluster);
+    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE"); /* holds the MIGRATE */
+    pid_t pid = slotctl_start(scratch_path("reshard"),
+        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target)));
+    wait_until(30000, strstr(node_text(source, "CLIENT LIST"), "cmd=migrate") != NULL);
+    kill(pid, SIGKILL);
+    node_expect(source, "OK", "CLIENT UNPAUSE");
+    wait_until(30000, slotctl_has_ended(pid));
+    node_kill(target);
+    node_restart(target);
+    cr_assert_eq(slotctl("-p %d wait ok --timeout 30", port), 0, "%s", slotctl_output);
+    slotctl("-p %d --yes fix", port);
+    cr_expect(
+        slotctl_printed("the repairs are done, but keys may have been lost"), "%s", slotctl_output);
+}
+
 Test(console_takeover, keys_that_no_replica_had_are_reported_as_lost, LONG_TEST)
 {
     expect_loss_to_be_reported("0-1999");
