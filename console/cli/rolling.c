@@ -272,10 +272,13 @@ static void rolling_sort(const struct model *model, struct cli_nodes *nodes)
 static void rolling_write_rest(const struct rolling *rolling, bool by_id, struct buffer *out)
 {
     struct buffer synced = { 0 };
+    size_t start = out->len;
     for (size_t i = rolling->done; i < rolling->nodes->count; i++) {
         const struct cli_node *node = &rolling->nodes->items[i];
         const char *name = by_id ? node->id.text : node->name;
-        buffer_printf(out, "%s%s", i > rolling->done ? "," : "--at ", name);
+        if (!by_id && model_find_id(rolling->cli->model, &node->id) == MODEL_NOBODY)
+            continue; /* it has left the cluster, so its name would be refused */
+        buffer_printf(out, "%s%s", out->len > start ? "," : "--at ", name);
         if (cli_nodes_include(rolling->named, &node->id) || (i == rolling->done && rolling->syncs))
             buffer_printf(&synced, "%s%s", synced.len > 0 ? "," : " --full-sync ", name);
     }
@@ -289,7 +292,7 @@ static void rolling_name_rest(const struct rolling *rolling)
     const struct model *model = rolling->cli->model;
     const struct cli_node *node = &rolling->nodes->items[rolling->done];
     int index = model_find_id(model, &node->id);
-    struct buffer error = { 0 };
+    struct buffer error = { 0 }, rest = { 0 };
     buffer_printf(&error, "%s\n", rolling->cli->error);
     if (rolling->syncs && index != MODEL_NOBODY && model->nodes[index]->replica)
         buffer_printf(&error,
@@ -302,8 +305,13 @@ static void rolling_name_rest(const struct rolling *rolling)
     if (model->log.loss_count > 0 || lost_keys_are_in_doubt(model))
         buffer_append_text(
             &error, "a primary is missing keys: run slotctl check before you start any node\n");
-    buffer_append_text(&error, "to continue with the remaining nodes: ");
-    rolling_write_rest(rolling, false, &error);
+    rolling_write_rest(rolling, false, &rest);
+    if (rest.len > 0)
+        buffer_printf(
+            &error, "to continue with the remaining nodes: %.*s", (int)rest.len, rest.data);
+    else
+        buffer_append_text(&error, "no other node remains");
+    buffer_free(&rest);
     cli_fail(rolling->cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
     buffer_free(&error);
 }

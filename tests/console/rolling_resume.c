@@ -65,6 +65,19 @@ Test(console_rolling_resume, no_node_that_is_done_stays_in_the_list)
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
 }
 
+Test(console_rolling_resume, a_node_that_has_left_is_not_among_the_remaining_nodes, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    int port = cluster_first_port(cluster);
+    cr_assert_eq(
+        slotctl("-p %d --yes rolling --at replicas sh -c 'redis-cli -p {port} cluster reset; "
+                "for p in %d %d %d; do redis-cli -p $p cluster forget {id}; done; false'",
+            port, port, node_port(cluster->nodes[1]), node_port(cluster->nodes[2])),
+        1, "%s", slotctl_output);
+    const char *rest = strstr(slotctl_output, "remaining nodes: --at ");
+    cr_assert(rest != NULL && strchr(rest, ',') == NULL, "%s", slotctl_output);
+}
+
 Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same_time)
 {
     struct cluster *cluster = cluster_start(1, 1, "");
