@@ -302,9 +302,10 @@ static enum migrate_result migrate_send_attempt(
     temporary_free(&sending->memory, &sending->out);
     for (size_t i = 0; i < count; i++)
         items[i].unconfirmed = items[i].accepted && target->replicated && !sending->confirmed;
-    if (done && sending->excluded) { /* the next MIGRATE must not inherit this user */
+    /* The next MIGRATE must not inherit a user who may lack permissions. */
+    if (done && (sending->excluded || (sending->refused && target->password.data != NULL))) {
         migrate_connection_close(sending->connection);
-        return MIGRATE_BROKEN;
+        return sending->excluded ? MIGRATE_BROKEN : MIGRATE_REFUSED;
     }
     if (done) {
         sending->connection->database = target->database;

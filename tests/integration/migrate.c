@@ -118,6 +118,9 @@ Test(migrate, a_refused_user_does_not_stay_logged_in, CASE_TEST)
     node_expect(target, "OK", "ACL SETUSER ann on nopass ~* +@all -select");
     node_expect(source, "-ERR Target instance replied with error: NOPERM*",
         "MIGRATE 127.0.0.1 %d a 3 5000 AUTH2 ann x", port);
+    node_expect(target, "OK", "ACL SETUSER ann +select -restore");
+    node_expect(source, "-ERR Target instance replied with error: NOPERM*",
+        "MIGRATE 127.0.0.1 %d a 3 5000 AUTH2 ann x", port);
     node_expect(source, "OK", "MIGRATE 127.0.0.1 %d a 3 5000", port);
 }
 
