@@ -722,8 +722,13 @@ struct model_key_count *model_key_count_start_at(struct model *model, const int 
 {
     struct model_key_count *count = key_count_new(model, done, context);
     count->nodes = memory_alloc((node_count + 1) * sizeof *count->nodes);
-    for (size_t i = 0; i < node_count; i++)
+    for (size_t i = 0; i < node_count; i++) {
         count->nodes[i] = (struct asked_node){ .id = model->nodes[nodes[i]]->id, .all = true };
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            if (model->slots[s].importing_at == nodes[i] &&
+                model->slots[s].migrating_to == MODEL_NOBODY)
+                slot_set_add(&count->open, s);
+    }
     count->node_count = node_count;
     count->wanted = (unsigned)node_count * SLOT_COUNT;
     return count;

@@ -27,7 +27,8 @@ struct model_key_count *model_key_count_start_loads(struct model *model, const s
  * checked, too; they own no slots, so all their keys become strays. */
 struct model_key_count *model_key_count_start_elsewhere(
     struct model *model, size_t most, void (*done)(void *context, unsigned failed), void *context);
-/* Counts all slots on these nodes, given as indexes in the model. */
+/* Counts all slots on these nodes, given as indexes in the model. This also shows whether they have
+ * leftovers (open_slots.h). */
 struct model_key_count *model_key_count_start_at(struct model *model, const int *nodes,
     size_t node_count, void (*done)(void *context, unsigned failed), void *context);
 /* Selects the slots that are served, and whose keys (with `bytes`, also their bytes) are unknown or

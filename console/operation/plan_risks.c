@@ -483,7 +483,8 @@ bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, st
     size_t shown = strlen(plan->notes); /* a warning that is added now would go unread */
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
         if (!move.step->resumed && move.to != MODEL_NOBODY &&
-            !plan_risks_check_target(plan, model, &move, error))
+            (!plan_risks_check_leftovers(model, move.to, NULL, error) ||
+                !plan_risks_check_target(plan, model, &move, error)))
             return false;
     return plan->notes[shown] == '\0' ||
            error_set(error, "a target has received keys in some of these slots");

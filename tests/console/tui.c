@@ -636,6 +636,28 @@ Test(tui, runs_no_plan_from_before_a_directive_was_changed, CASE_TEST)
     quit(terminal);
 }
 
+/* Once it has received a key, nothing would show that the copy comes from an old file. */
+Test(tui, moves_no_keys_to_a_redis_node_with_an_outdated_copy, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 60000\n");
+    struct node *source = owner(cluster, 0), *target = owner(cluster, 16383);
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    node_expect(source, "OK", "SAVE");
+    cr_assert_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0", node_port(source), node_port(target)), 0,
+        "%s", slotctl_output);
+    node_kill(source);
+    node_restart(source);
+    wait_until(OPERATION_MS, strstr(node_text(source, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    struct terminal *terminal =
+        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
+    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
+    command(terminal, "mark 16383");
+    command(terminal, scratch_printf("reshard %d", node_port(source)));
+    terminal_wait(terminal, SHOW_MS, "has a copy of slot 0 that may be outdated");
+}
+
 Test(tui, fails_over_by_keys)
 {
     struct cluster *cluster = start_cluster();
