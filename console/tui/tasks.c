@@ -137,7 +137,8 @@ bool tasks_may_start(struct tasks *tasks)
     }
     if (tasks->operation == NULL)
         return true;
-    tui_show_message(tasks->tui, MODEL_BAD, "an operation is already running: press 8 to see it");
+    tui_show_message(
+        tasks->tui, MODEL_BAD, "an operation is already running: press 8 to see or cancel it");
     return false;
 }
 
