@@ -294,6 +294,7 @@ void node_role_mark_primary(struct cluster *cluster, struct cluster_node *node, 
     node->flags |= NODE_PRIMARY | NODE_MIGRATE_TO;
     node_role_forget_succession(node);
     node->succeeds = former != NULL && former == node_shard_primary(cluster->myself);
+    node->has_left_shard = former != NULL && !node->succeeds && former->has_left_shard;
     cluster_changed_saved(cluster);
     if (former == NULL)
         return;
