@@ -226,6 +226,12 @@ bool lease_is_long_lost(const struct cluster *cluster)
     return !lease_is_held(cluster) && cluster->now - cluster->lease.lost > PATIENCE;
 }
 
+bool lease_was_interrupted(const struct cluster *cluster)
+{
+    return lease_may_have_failed(cluster) ||
+           cluster->now - cluster->lease.regained < cluster->config.node_timeout;
+}
+
 static int lease_compare_times(const void *a, const void *b)
 {
     int64_t one = *(const int64_t *)a, other = *(const int64_t *)b;
@@ -371,6 +377,8 @@ void lease_check(struct cluster *cluster)
     bool held = lease_is_held(cluster);
     if (held == (lease->lost == 0))
         return;
+    if (held && cluster->now - lease->slotless >= cluster->config.node_timeout)
+        lease->regained = cluster->now;
     lease->lost = held ? 0 : cluster->now;
     lease->majority = 0;
     if (lease_may_have_failed(cluster))

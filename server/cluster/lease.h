@@ -17,6 +17,7 @@ struct lease {
     int64_t slotless;       /* when this node last had no slots; 0: not since its start */
     int64_t elected_until;  /* it lasts at least until then, because of an election */
     int64_t lost;           /* when the lease was lost; 0: it is held */
+    int64_t regained;       /* when it was last held again after a loss; 0: never */
     int64_t majority;       /* when a majority began to answer; 0: none does */
     uint64_t contest_epoch; /* of the last election against this node that it has heard of */
     bool is_opposed;        /* a majority answers, but not without objections */
@@ -51,6 +52,9 @@ unsigned lease_opinion(const struct cluster *cluster, const struct cluster_node 
 bool lease_is_held(const struct cluster *cluster); /* always true without slots */
 /* Whether there has been no lease for so long that clients should get an error. */
 bool lease_is_long_lost(const struct cluster *cluster);
+/* Whether this node has been without a lease within the node timeout, so that another one may have
+ * served its slots. */
+bool lease_was_interrupted(const struct cluster *cluster);
 /* Pings the nodes whose answer will be needed soon. */
 void lease_tick(struct cluster *cluster);
 /* At the end of an input: finds the end of the lease anew if something has changed. */

@@ -21,7 +21,7 @@
  *   - If the owner has served a copy of these keys, they may be outdated: to move them to the owner
  *     would undo its deletions. Their slots are reported as *leftovers* until they are empty or
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
- *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
+ *     slot that is lost to a replica or after a time without a lease, and to one that is lost to a node that has skipped epochs,
  *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
  *     in other shards' slots of a replica that takes over, unless it is importing them, in two
  *     cases: it hasn't synchronized with the primary, or it was disconnected while the slot was
@@ -244,13 +244,15 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     size_t keys = owner == myself ? cluster->host.count_keys(cluster->host.context, slot) : 0;
     bool has_keys = keys > 0;
     bool is_uncounted = slot_set_has(&slots->uncounted, slot) || keys == CLUSTER_KEYS_UNKNOWN;
+    bool is_outdated = has_keys && (claimer->succeeds || ownership_may_have_old_keys(cluster) ||
+                                       lease_was_interrupted(cluster) ||
+                                       handover_is_epoch_far_ahead(epoch, myself->config_epoch));
     losses->kept += has_keys && !is_uncounted;
     losses->lost += owner != NULL && owner == shard_primary;
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || has_keys)
         ownership_set_importing(cluster, slot, claimer);
-    if (has_keys && (claimer->succeeds || ownership_may_have_old_keys(cluster) ||
-                        handover_is_epoch_far_ahead(epoch, myself->config_epoch))) {
+    if (is_outdated) {
         ownership_set_leftover(cluster, slot, true);
         losses->has_leftovers = true;
     }
@@ -384,10 +386,16 @@ void ownership_read_release(struct cluster *cluster, struct cluster_node *source
         ownership_defend(cluster, epoch);
 }
 
-/* Whether the claim takes all slots of this node's shard at once, as a failover does. */
-static bool ownership_takes_whole_shard(
+/* Whether the claim takes all slots of this node's shard at once, as a failover does, and none of
+ * another shard with the same ID. */
+static bool ownership_replaces_my_shard(
     const struct cluster *cluster, uint64_t epoch, const struct slot_set *claimed)
 {
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node->has_left_shard && slot_set_overlaps(claimed, &node->slots))
+            return false;
+    }
     const struct cluster_node *primary = node_shard_primary(cluster->myself);
     return primary != NULL && primary->slot_count > 0 && epoch > primary->config_epoch &&
            slot_set_is_subset(&primary->slots, claimed);
@@ -400,10 +408,8 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     bool any_taken = false;
     if (claimer == cluster->myself)
         return;
-    /* If it has given up its own slots, it has rejoined the shard while this node was away. */
-    if (claimer->has_left_shard && ownership_takes_whole_shard(cluster, epoch, claimed) &&
-        !slot_set_overlaps(claimed, &claimer->slots))
-        claimer->has_left_shard = false;
+    if (claimer->has_left_shard && ownership_replaces_my_shard(cluster, epoch, claimed))
+        claimer->has_left_shard = false; /* it has rejoined the shard while this node was away */
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
     bool is_of_my_shard = !claimer->has_left_shard && node_id_is_set(&claimer->shard_id) &&
                           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);

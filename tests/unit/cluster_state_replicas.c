@@ -333,6 +333,48 @@ Test(cluster_state_replicas, another_shard_with_the_same_id_is_not_the_successor
     }
 }
 
+/* Node 4 replaces node 1, and then receives a slot of node 0's shard. */
+Test(cluster_state_replicas, a_replica_of_another_shard_with_the_same_id_is_not_the_successor)
+{
+    struct sim *sim = sim_create_formed(6, 3, 16);
+    sim_cluster(sim, 1)->myself->shard_id = sim_cluster(sim, 0)->myself->shard_id;
+    sim_run(sim, 2 * TIMEOUT);
+    sim_kill(sim, 0);
+    take_over(sim, 3);
+    take_over(sim, 4);
+    move_empty_slot(sim, 6, 3, 4);
+    sim_run(sim, 500);
+    sim_set_keys(sim, 0, 5, true);
+    sim_cut(sim, 3, 0, true);
+    sim_cut(sim, 4, 0, true);
+    sim_start(sim, 0);
+    sim_run(sim, 500);
+    sim_cut(sim, 4, 0, false);
+    sim_run(sim, 1500);
+    cr_expect_null(sim_cluster(sim, 0)->myself->primary);
+    sim_heal(sim);
+    sim_run(sim, TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 0)->myself->primary, sim_node_seen_by(sim, 0, 3));
+    sim_free(sim);
+}
+
+/* Clients may have deleted them meanwhile, whether or not the new owner is known as a successor. */
+Test(cluster_state_replicas, keys_of_slots_that_were_lost_during_a_partition_are_leftovers)
+{
+    struct sim *sim = sim_create_formed(3, 3, 16);
+    sim_set_keys(sim, 0, 5, true);
+    sim_run(sim, 2 * TIMEOUT);
+    sim_isolate(sim, 0);
+    sim_run(sim, 4 * TIMEOUT);
+    cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+    cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_NODE, 1, NULL));
+    sim_heal(sim);
+    sim_run(sim, 2 * TIMEOUT);
+    cr_assert_eq(sim_cluster(sim, 0)->slots.owner[5], sim_node_seen_by(sim, 0, 1));
+    cr_expect(slot_set_has(&sim_cluster(sim, 0)->slots.leftovers, 5));
+    sim_free(sim);
+}
+
 /* A replica that was in sync may have them from an import that its primary didn't report. */
 Test(cluster_state_replicas, keys_in_other_slots_are_leftovers_after_a_takeover_without_a_sync)
 {
