@@ -308,6 +308,7 @@ static void key_count_keep(
     struct model *model = count->model;
     model->slot_keys[slot] = (int32_t)keys;
     model->slot_keys_at[slot] = client_now();
+    slot_set_remove(&model->slots_unmeasured, slot);
     if (bytes >= 0 || keys == 0) {
         model->slot_bytes[slot] = keys == 0 ? 0 : bytes;
         if (keys > NODE_SAMPLE)
@@ -316,6 +317,8 @@ static void key_count_keep(
             slot_set_remove(&model->slots_sampled, slot);
     } else if (count->bytes) {
         slot_set_add(&count->unsampled, slot);
+    } else {
+        slot_set_add(&model->slots_unmeasured, slot);
     }
 }
 
@@ -649,7 +652,8 @@ void model_key_count_outdated(const struct model *model, const struct slot_set *
     *outdated = (struct slot_set){ { 0 } };
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         bool known = model->slot_keys[s] != MODEL_KEYS_UNKNOWN &&
-                     (!bytes || model->slot_bytes[s] != MODEL_KEYS_UNKNOWN);
+                     (!bytes || (model->slot_bytes[s] != MODEL_KEYS_UNKNOWN &&
+                                    !slot_set_has(&model->slots_unmeasured, s)));
         if (slot_set_has(slots, s) && model->slots[s].owner != MODEL_NOBODY &&
             model->slots[s].served && (!known || now - model->slot_keys_at[s] > max_age_ms))
             slot_set_add(outdated, s);
