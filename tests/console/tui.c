@@ -658,6 +658,28 @@ Test(tui, moves_no_keys_to_a_redis_node_with_an_outdated_copy, CASE_TEST)
     terminal_wait(terminal, SHOW_MS, "has a copy of slot 0 that may be outdated");
 }
 
+/* The periodic count of all slots doesn't measure them on Redis. */
+Test(tui, a_plan_does_not_use_old_sizes_of_slots, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = owner(cluster, 0), *target = owner(cluster, 16383);
+    const char *reshard = scratch_printf("reshard %d", node_port(target));
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    struct terminal *terminal =
+        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
+    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
+    command(terminal, "mark 0");
+    command(terminal, reshard);
+    terminal_wait(terminal, SHOW_MS, " B) from");
+    terminal_press(terminal, "Escape");
+    node_expect(source, "5000000", "SETRANGE {06S} 4999999 x");
+    node_expect(source, "OK", "CONFIG RESETSTAT");
+    wait_until(2 * OPERATION_MS, node_calls(source, "cluster|countkeysinslot") >= 8192);
+    command(terminal, reshard);
+    terminal_wait(terminal, SHOW_MS, " MB) from");
+}
+
 Test(tui, fails_over_by_keys)
 {
     struct cluster *cluster = start_cluster();
