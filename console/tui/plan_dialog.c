@@ -41,6 +41,8 @@ struct plan_dialog {
     uint64_t round;          /* model->rounds when the node has answered or timed out */
     bool asking;             /* the node hasn't done either yet */
     bool counting;           /* keys are being counted; then the plan is made again */
+    bool uses_findings;      /* which reflect a count only after the next merge */
+    int64_t counted_at;      /* client_now() when the first count ended; 0: it hasn't */
     bool has_asked_targets;  /* for their keys in the slots of others */
     int recounts;            /* how often that has failed */
     struct scroll scroll;    /* its cursor is the first row that is shown */
@@ -91,13 +93,23 @@ static bool plan_dialog_count_all(struct tui *tui, struct plan_dialog *dialog)
     return dialog->counting = key_counter_progress(tui->key_counter, &wanted, &answered);
 }
 
+static bool plan_dialog_has_counted(struct tui *tui, struct plan_dialog *dialog)
+{
+    unsigned asked, answered;
+    if (!dialog->counting || key_counter_progress(tui->key_counter, &asked, &answered))
+        return false;
+    if (dialog->uses_findings && dialog->counted_at == 0) {
+        dialog->counted_at = client_now();
+        model_poll_request_round(tui->model);
+    }
+    return !dialog->uses_findings || tui->model->merged_at > dialog->counted_at;
+}
+
 /* Makes the plan again if the node has answered, or the keys have been counted. */
 static void plan_dialog_update(struct tui *tui, struct plan_dialog *dialog)
 {
-    unsigned asked, answered;
     bool has_answered = dialog->asking && tui->model->rounds >= dialog->round;
-    bool has_counted =
-        dialog->counting && !key_counter_progress(tui->key_counter, &asked, &answered);
+    bool has_counted = plan_dialog_has_counted(tui, dialog);
     if (!has_answered && !has_counted)
         return;
     dialog->asking = dialog->asking && !has_answered;
@@ -444,7 +456,7 @@ void plan_dialog_open_counted_everywhere(
     struct tui *tui, const char *title, plan_dialog_planner *make, void *request)
 {
     struct plan_dialog *dialog = plan_dialog_new(title, make, request);
-    dialog->counting = true;
+    dialog->counting = dialog->uses_findings = true;
     key_counter_request_everywhere(tui->key_counter);
     tui_open_dialog(tui, &plan_dialog_view, dialog);
 }
