@@ -198,6 +198,7 @@ struct losses {
     unsigned lost; /* slots of the shard's primary that went to the claimer */
     unsigned kept; /* those in which this node has keys */
     bool has_leftovers;
+    bool was_away; /* before these claims */
 };
 
 /* Whether this node has replaced the claimer, which ended this import just before it failed. It may
@@ -217,6 +218,11 @@ static bool ownership_is_import_of_predecessor(const struct cluster *cluster,
 static bool ownership_may_have_old_keys(const struct cluster *cluster)
 {
     return cluster->health.starting;
+}
+
+bool ownership_was_away(const struct cluster *cluster)
+{
+    return ownership_may_have_old_keys(cluster) || lease_was_interrupted(cluster);
 }
 
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,
@@ -244,15 +250,13 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     size_t keys = owner == myself ? cluster->host.count_keys(cluster->host.context, slot) : 0;
     bool has_keys = keys > 0;
     bool is_uncounted = slot_set_has(&slots->uncounted, slot) || keys == CLUSTER_KEYS_UNKNOWN;
-    bool is_outdated = has_keys && (claimer->succeeds || ownership_may_have_old_keys(cluster) ||
-                                       lease_was_interrupted(cluster) ||
-                                       handover_is_epoch_far_ahead(epoch, myself->config_epoch));
     losses->kept += has_keys && !is_uncounted;
     losses->lost += owner != NULL && owner == shard_primary;
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || has_keys)
         ownership_set_importing(cluster, slot, claimer);
-    if (is_outdated) {
+    if (has_keys && (claimer->succeeds || losses->was_away ||
+                        handover_is_epoch_far_ahead(epoch, myself->config_epoch))) {
         ownership_set_leftover(cluster, slot, true);
         losses->has_leftovers = true;
     }
@@ -284,6 +288,15 @@ static struct cluster_node *ownership_choose_primary(
     return NULL;
 }
 
+/* This primary has lost its last slot while it was away. A successor may have finished its imports. */
+static void ownership_distrust_imports(struct cluster *cluster)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (cluster->slots.importing_from[slot] != NULL &&
+            cluster->host.count_keys(cluster->host.context, slot) > 0)
+            ownership_set_leftover(cluster, slot, true);
+}
+
 /* Returns whether the losses have made this node a replica of another primary. */
 static bool ownership_follow_after_losses(
     struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
@@ -293,6 +306,8 @@ static bool ownership_follow_after_losses(
     struct cluster_node *primary = ownership_choose_primary(cluster, claimer, losses);
     if (primary != NULL)
         node_role_follow_claimer(cluster, primary);
+    else if (losses->was_away && node_is_primary(cluster->myself))
+        ownership_distrust_imports(cluster);
     return primary != NULL;
 }
 
@@ -404,7 +419,7 @@ static bool ownership_replaces_my_shard(
 void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claimer, uint64_t epoch,
     const struct slot_set *claimed)
 {
-    struct losses losses = { 0 };
+    struct losses losses = { .was_away = ownership_was_away(cluster) };
     bool any_taken = false;
     if (claimer == cluster->myself)
         return;
@@ -492,7 +507,7 @@ void ownership_tell_candidate(struct cluster *cluster, const struct cluster_node
 void ownership_add_claims(struct cluster *cluster, struct cluster_node *primary, uint64_t epoch,
     const struct slot_set *slots)
 {
-    struct losses none = { 0 };
+    struct losses none = { .was_away = ownership_was_away(cluster) };
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(slots, slot))
             ownership_apply_claim(cluster, primary, epoch, slot, &none);

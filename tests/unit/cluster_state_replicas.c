@@ -375,6 +375,41 @@ Test(cluster_state_replicas, keys_of_slots_that_were_lost_during_a_partition_are
     sim_free(sim);
 }
 
+Test(cluster_state_replicas, keys_of_slots_that_are_given_up_during_a_partition_are_leftovers)
+{
+    struct sim *sim = sim_create_formed(3, 3, 16);
+    sim_run(sim, 2 * TIMEOUT);
+    for (unsigned slot = 0; slot < 2; slot++) {
+        struct cluster_range range = { slot, slot };
+        sim_set_keys(sim, 0, slot, true);
+        cr_assert(cluster_del_slots(sim_cluster(sim, 0), &range, 1, sim_now(sim), NULL));
+        cr_expect_eq(slot_set_has(&sim_cluster(sim, 0)->slots.leftovers, slot), slot == 1);
+        sim_isolate(sim, 0);
+        sim_run(sim, 4 * TIMEOUT);
+    }
+    sim_free(sim);
+}
+
+/* Node 2 has only the last slot, and is importing slot 0. */
+Test(cluster_state_replicas, imported_keys_are_leftovers_if_the_last_slot_was_lost_meanwhile)
+{
+    struct sim *sim = sim_create_formed(3, 3, 16);
+    for (unsigned slot = 0; slot < SLOT_COUNT - 1; slot++)
+        if (sim_cluster(sim, 2)->slots.owner[slot] == sim_cluster(sim, 2)->myself)
+            move_empty_slot(sim, slot, 2, 1);
+    sim_run(sim, 2 * TIMEOUT);
+    cr_assert(sim_set_slot(sim, 2, 0, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+    sim_set_keys(sim, 2, 0, true);
+    sim_isolate(sim, 2);
+    sim_run(sim, 4 * TIMEOUT);
+    cr_assert(sim_set_slot(sim, 1, SLOT_COUNT - 1, CLUSTER_SETSLOT_IMPORTING, 2, NULL));
+    cr_assert(sim_set_slot(sim, 1, SLOT_COUNT - 1, CLUSTER_SETSLOT_NODE, 1, NULL));
+    sim_heal(sim);
+    sim_run(sim, 2 * TIMEOUT);
+    cr_expect(slot_set_has(&sim_cluster(sim, 2)->slots.leftovers, 0));
+    sim_free(sim);
+}
+
 /* A replica that was in sync may have them from an import that its primary didn't report. */
 Test(cluster_state_replicas, keys_in_other_slots_are_leftovers_after_a_takeover_without_a_sync)
 {
