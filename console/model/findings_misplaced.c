@@ -155,6 +155,18 @@ static void findings_advise_on_lost_target(
     finding->clients = "commands fail for keys that have moved, and for new keys";
 }
 
+static void findings_advise_on_mixed_copy(
+    struct finding *finding, const struct model *model, int target)
+{
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "%s has keys from before this move, which may be outdated, but it may also have the only "
+        "copy of others. "
+        "To finish the move, run %s --merge SLOTS; no key is lost, but deleted keys can reappear",
+        finding_node_name(model, target).text, command);
+}
+
 /* Extends the text if keys of the open slot are at risk, or may be lost already. */
 static void findings_add_open_risk(
     struct finding *finding, const struct model *model, unsigned slot)
@@ -228,6 +240,8 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             findings_count_open_keys(model, slot->importing_at, set));
     else if (open_slots_lost_target(model, first) != MODEL_NOBODY)
         findings_advise_on_lost_target(finding, model, open_slots_lost_target(model, first));
+    else if (open_slots_moves_onto_leftovers(model, first))
+        findings_advise_on_mixed_copy(finding, model, open_slots_target(model, first));
     else
         findings_add_open_risk(finding, model, first);
     return finding;
@@ -260,6 +274,8 @@ static void findings_find_open(
         for (unsigned t = s; t < SLOT_COUNT; t++) {
             if (open_slots_has(model, t) && findings_is_under_way(model, t) == under_way &&
                 open_slots_is_leftover(model, t) == open_slots_is_leftover(model, s) &&
+                open_slots_moves_onto_leftovers(model, t) ==
+                    open_slots_moves_onto_leftovers(model, s) &&
                 findings_is_same_move(&model->slots[s], &model->slots[t])) {
                 slot_set_add(&set, t);
                 slot_set_add(&listed, t);

@@ -410,9 +410,10 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     bool forgotten = is_unknown && !findings_is_owner_known_to_others(model, second, owner);
     int from = forgotten ? owner : second, to = forgotten ? second : owner;
     struct finding *finding = finding_add(findings, row, model, from,
-        "%s claims %s, which %s owns: when the two reconnect, %s will delete its keys in %s",
+        "%s claims %s, which %s owns: when the two reconnect, %s will %s its keys in %s",
         finding_node_name(model, from).text, format_slots(set).text,
         finding_node_name(model, to).text, finding_node_name(model, second).text,
+        model_node_is_slotd(model->nodes[second]) ? "stop serving" : "delete",
         slot_set_count(set) == 1 ? "it" : "them");
     finding_set_slots(finding, set);
     if (findings_advise_on_old_id(finding, model, owner))

@@ -32,6 +32,13 @@ bool open_slots_is_leftover(const struct model *model, unsigned slot)
                    model->open_keys[slot] > 0));
 }
 
+bool open_slots_moves_onto_leftovers(const struct model *model, unsigned slot)
+{
+    int target = open_slots_target(model, slot);
+    return model->slots[slot].migrating_to != MODEL_NOBODY && target != MODEL_NOBODY &&
+           slot_set_has(&model->nodes[target]->leftovers, slot);
+}
+
 static bool open_slots_has_followed(const struct model_node *node, const struct model_node *other)
 {
     return node != other && !model_node_is_slotd(node) && node->figures.second_offset > 0 &&

@@ -19,6 +19,9 @@ bool open_slots_has(const struct model *model, unsigned slot);
  * and has loaded it from a file, and the owner has been serving the slot without migrating it
  * there. For Redis, this is known only after the slot's keys have been counted. */
 bool open_slots_is_leftover(const struct model *model, unsigned slot);
+/* Whether the slot is migrating to a node that reports leftovers in it. These can't be told from
+ * the keys that have moved, so they can be merged, but not discarded. */
+bool open_slots_moves_onto_leftovers(const struct model *model, unsigned slot);
 /* Whether the keys that the node has in a slot that it doesn't own may be outdated: the node reports
  * them as leftovers, or it was a replica in the owner's shard before it became a primary. */
 bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot);

@@ -124,7 +124,11 @@ bool plan_repair_finish_move(const struct repair *repair)
     if (!slot_set_next_range(slots, &first, &last))
         return error_set(repair->error, "the finding has no slots");
     const struct model_slot *slot = &model->slots[first];
-    if (open_slots_is_leftover(model, first) && !plan_repair_may_merge(repair))
+    bool is_old = false;
+    for (unsigned s = first; s < SLOT_COUNT; s++)
+        is_old |= slot_set_has(slots, s) &&
+                  (open_slots_is_leftover(model, s) || open_slots_moves_onto_leftovers(model, s));
+    if (is_old && !plan_repair_may_merge(repair))
         return false;
     if (slot->migrating_to == MODEL_NOBODY && slot->owner != MODEL_NOBODY &&
         slot->owner != slot->importing_at && !model_node_is_lost(model->nodes[slot->owner]))
@@ -152,6 +156,7 @@ bool plan_repair_finish_move(const struct repair *repair)
     if (!plan_reshard(model, &request, repair->plan, repair->error))
         return false;
     repair->plan->loses_keys |= lost != MODEL_NOBODY;
+    repair->plan->merges = is_old;
     return true;
 }
 

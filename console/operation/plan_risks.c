@@ -466,13 +466,13 @@ static bool plan_risks_check_target(struct plan *plan, const struct model *model
                finding_node_name(model, move->to).text);
 }
 
-/* A repair may be meant to merge such keys. */
+/* A step that returns keys to their owner is meant to merge them. */
 bool plan_risks_needs_count(const struct plan *plan, const struct model_node *node)
 {
-    if (plan->kind == PLAN_REPAIR || (node->figures.keys <= 0 && !model_node_may_hide_keys(node)))
+    if (node->figures.keys <= 0 && !model_node_may_hide_keys(node))
         return false;
     for (size_t i = 0; i < plan->step_count; i++)
-        if (plan->steps[i].kind == PLAN_MOVE &&
+        if (plan->steps[i].kind == PLAN_MOVE && !plan->steps[i].left_behind &&
             node_id_equal(&plan->nodes[plan->steps[i].node].id, &node->id))
             return true;
     return false;
@@ -545,6 +545,11 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
             plan_note(plan,
                 "warning: slotctl couldn't count the keys that %s has in slots that it doesn't "
                 "own. If it has an outdated copy of these slots, deleted keys can reappear",
+                finding_node_name(model, to).text);
+        if (slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers) && move.step->resumed)
+            plan_note(plan,
+                "warning: %s has keys in these slots from before this move. They may be outdated, "
+                "so deleted keys can reappear",
                 finding_node_name(model, to).text);
         plan_risks_note_absent_replicas(plan, model, to);
         plan_risks_note_lost_replica(plan, model, to);

@@ -10,7 +10,7 @@ struct model_node;
 /* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
  * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
 bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error);
-/* Whether the node is a target of a reshard or rebalance, and may have keys in the slots of others. */
+/* Whether the node is the target of a slot move, and may have keys in the slots of others. */
 bool plan_risks_needs_count(const struct plan *plan, const struct model_node *node);
 /* For a plan that has waited for its confirmation: fails if the latest count has found keys of the
  * moving slots on a target. The plan is not freed. */

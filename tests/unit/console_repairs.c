@@ -13,6 +13,7 @@
 #include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_build.h"
+#include "console/operation/plan_risks.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -768,6 +769,9 @@ Test(console_repairs, slots_move_away_from_a_hot_one)
     cr_expect_eq(uneven->cause, hot, "that is one problem");
     cr_assert(plan_repair(model, hot, NULL, &plan, &error), "%s", error.text);
     cr_expect_eq(plan_slot_count(&plan), 5461, "all others");
+    struct model_node *target = model->nodes[fake_cluster_find(model, 7001)];
+    target->figures.keys = 1;
+    cr_expect(plan_risks_needs_count(&plan, target), "it may have old keys in these slots");
     for (size_t i = 0; i < plan.step_count; i++)
         cr_expect(plan.steps[i].slots == NULL || !slot_set_has(plan.steps[i].slots, 6000));
     plan_free(&plan);
@@ -1099,6 +1103,37 @@ Test(console_repairs, importing_slots_stay_open_while_their_keys_cannot_move)
     expect_plan_refused(
         plan_repair(model, fake_cluster_finding(model, "slots-open"), NULL, &plan, &error), &error,
         "7003 keeps the keys");
+}
+
+/* The finding is older than the knowledge of the leftovers. */
+Test(console_repairs, leftovers_in_any_slot_of_a_finding_need_a_merge)
+{
+    struct plan plan;
+    struct error error;
+    const char *id = fake_cluster_id(0);
+    fake_cluster_create(model, "0-5460", scratch_printf("10923-16383 [1-<-%s] [2-<-%s]", id, id));
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    cr_assert(plan_repair(model, open, NULL, &plan, &error), "%s", error.text);
+    plan_free(&plan);
+    slot_set_add(&model->nodes[fake_cluster_find(model, 7003)]->leftovers, 2);
+    cr_expect_not(plan_repair(model, open, NULL, &plan, &error));
+}
+
+Test(console_repairs, a_move_onto_leftovers_is_finished_only_as_a_merge)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, scratch_printf("0-5460 [1->-%s]", fake_cluster_id(2)),
+        scratch_printf("10923-16383 [1-<-%s]", fake_cluster_id(0)));
+    struct slot_set *leftovers = &model->nodes[fake_cluster_find(model, 7003)]->leftovers;
+    slot_set_add(leftovers, 1);
+    fake_cluster_update(model);
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    expect_plan_refused(plan_repair(model, open, NULL, &plan, &error), &error, "--merge SLOTS");
+    cr_assert(plan_repair(model, open, &(struct plan_loss){ .merged = leftovers }, &plan, &error),
+        "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "deleted keys can reappear"), "%s", plan.notes);
+    plan_free(&plan);
 }
 
 /* With a new epoch, or when it meets others, a node may hear of the owner, and delete its keys. */
