@@ -269,7 +269,7 @@ bool plan_repair_second_owner(const struct repair *repair)
         plan_note(plan,
             "%s can't move its keys now (CLUSTERDOWN), but will no longer delete them. Make sure "
             "that the nodes can reach each other's cluster bus ports, then run slotctl fix again "
-            "to move them",
+            "to move them. Keys that the owner has deleted meanwhile would reappear",
             finding->name);
         return true;
     }

@@ -313,6 +313,18 @@ static void join_again(struct cluster *cluster)
     cluster_wait_ok(cluster, 60000);
 }
 
+static bool keeps_old_keys(struct node *node)
+{
+    return node_info_is(node, "server_name", "slotd");
+}
+
+static void expect_claimed_twice(int port, struct node *loser)
+{
+    expect_found(port, "slots-claimed-twice", "problem",
+        scratch_printf("%d will %s its keys in it", node_port(loser),
+            keeps_old_keys(loser) ? "stop serving" : "delete"));
+}
+
 /* The owner of the slot of "{a}" is cut off, and the others give the slot to another node. Each of
  * the two has a key that the other hasn't got. */
 static void claim_slot_twice_in(struct cluster *cluster, int node_timeout_ms)
@@ -324,8 +336,7 @@ static void claim_slot_twice_in(struct cluster *cluster, int node_timeout_ms)
     node_expect(new, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(old));
     node_expect(new, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(new));
     node_expect(new, "OK", "SET {a}:new value");
-    expect_found(node_port(new), "slots-claimed-twice", "problem",
-        scratch_printf("%d will delete its keys in it", node_port(old)));
+    expect_claimed_twice(node_port(new), old);
 }
 
 static const char durable_and_partial[] = "appendonly yes\ncluster-require-full-coverage no\n";
@@ -392,7 +403,12 @@ static void keys_of_a_second_owner_in_the_minority_are_kept(void)
     cr_expect(slotctl_printed("then run slotctl fix again"), "%s", slotctl_output);
     cr_expect_eq(node_integer(old, "DBSIZE"), 1);
     join_again(cluster);
-    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    const char *merge = "";
+    if (keeps_old_keys(old)) { /* slotd reports them as leftovers */
+        cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
+        merge = scratch_printf("--merge %u", slot_of_key(BYTES("{a}")));
+    }
+    cr_expect_eq(slotctl("-p %d fix --yes %s", port, merge), 0, "%s", slotctl_output);
     expect_both_keys(cluster);
 }
 
@@ -410,8 +426,7 @@ static void slots_of_a_forgotten_owner_stay_where_they_are(void)
         node_expect(cluster->nodes[i], "*", "CLUSTER FORGET %s", node_id(old));
     node_expect(new, "OK", "CLUSTER ADDSLOTS %u", slot_of_key(BYTES("{a}")));
     wait_until(20000, strcmp(node_try(new, "SET {a}:new value"), "OK") == 0);
-    expect_found(port, "slots-claimed-twice", "problem",
-        scratch_printf("%d will delete its keys in it", node_port(new)));
+    expect_claimed_twice(port, new);
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     expect_both_keys(cluster);
 }
