@@ -45,15 +45,9 @@ bool cluster_del_slots(struct cluster *cluster, const struct cluster_range *rang
     cluster_begin_input(cluster, now);
     if (!cluster_check_ranges(cluster, ranges, count, false, error))
         return false;
-    bool was_away = ownership_was_away(cluster);
-    for (size_t i = 0; i < count; i++) {
-        for (unsigned slot = ranges[i].first; slot <= ranges[i].last; slot++) {
-            if (was_away && cluster->slots.owner[slot] == cluster->myself &&
-                cluster->host.count_keys(cluster->host.context, slot) > 0)
-                ownership_set_leftover(cluster, slot, true);
-            ownership_clear(cluster, slot);
-        }
-    }
+    for (size_t i = 0; i < count; i++)
+        for (unsigned slot = ranges[i].first; slot <= ranges[i].last; slot++)
+            ownership_release(cluster, slot);
     cluster_changed_saved(cluster);
     cluster_end_input(cluster);
     return true;

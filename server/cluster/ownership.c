@@ -21,11 +21,11 @@
  *   - If the owner has served a copy of these keys, they may be outdated: to move them to the owner
  *     would undo its deletions. Their slots are reported as *leftovers* until they are empty or
  *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
- *     slot that is lost to a replica or after a time without a lease, and to one that is lost to a node that has skipped epochs,
- *     since that may be a source which has resumed writes (handover.c). It also applies to the keys
- *     in other shards' slots of a replica that takes over, unless it is importing them, in two
- *     cases: it hasn't synchronized with the primary, or it was disconnected while the slot was
- *     moved out of the shard.
+ *     slot that is lost to a replica or after a time without a lease, and to one that is lost to a
+ *     node that has skipped epochs, since that may be a source which has resumed writes
+ *     (handover.c). It also applies to the keys in other shards' slots of a replica that takes
+ *     over, unless it is importing them, in two cases: it hasn't synchronized with the primary, or
+ *     it was disconnected while the slot was moved out of the shard.
  *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
  *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
  *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
@@ -220,7 +220,8 @@ static bool ownership_may_have_old_keys(const struct cluster *cluster)
     return cluster->health.starting;
 }
 
-bool ownership_was_away(const struct cluster *cluster)
+/* Whether another node may have served this node's slots without its knowledge. */
+static bool ownership_was_away(const struct cluster *cluster)
 {
     return ownership_may_have_old_keys(cluster) || lease_was_interrupted(cluster);
 }
@@ -295,6 +296,16 @@ static void ownership_distrust_imports(struct cluster *cluster)
         if (cluster->slots.importing_from[slot] != NULL &&
             cluster->host.count_keys(cluster->host.context, slot) > 0)
             ownership_set_leftover(cluster, slot, true);
+}
+
+void ownership_release(struct cluster *cluster, unsigned slot)
+{
+    bool is_doubtful = cluster->slots.owner[slot] == cluster->myself && ownership_was_away(cluster);
+    ownership_clear(cluster, slot);
+    if (is_doubtful && cluster->host.count_keys(cluster->host.context, slot) > 0)
+        ownership_set_leftover(cluster, slot, true);
+    if (is_doubtful && cluster->myself->slot_count == 0)
+        ownership_distrust_imports(cluster);
 }
 
 /* Returns whether the losses have made this node a replica of another primary. */

@@ -37,9 +37,9 @@ void ownership_get_claims(
 void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct cluster_node *to);
 void ownership_set_importing(struct cluster *cluster, unsigned slot, struct cluster_node *from);
 void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_leftover);
-/* Whether this node has just restarted or been without a lease, so that another node may have
- * served its slots. */
-bool ownership_was_away(const struct cluster *cluster);
+/* ownership_clear for CLUSTER DELSLOTS. If another node may have served this node's slot meanwhile,
+ * its keys here become leftovers. */
+void ownership_release(struct cluster *cluster, unsigned slot);
 /* After a takeover, marks the slots as leftovers in which this node has keys, but which it neither
  * owns nor imports. If it had synchronized with the old primary, only departed slots are marked:
  * other keys may be the only copy, as in an unfinished import. */

@@ -391,7 +391,7 @@ Test(cluster_state_replicas, keys_of_slots_that_are_given_up_during_a_partition_
 }
 
 /* Node 2 has only the last slot, and is importing slot 0. */
-Test(cluster_state_replicas, imported_keys_are_leftovers_if_the_last_slot_was_lost_meanwhile)
+static void lose_last_slot_while_importing(bool gives_up)
 {
     struct sim *sim = sim_create_formed(3, 3, 16);
     for (unsigned slot = 0; slot < SLOT_COUNT - 1; slot++)
@@ -404,10 +404,19 @@ Test(cluster_state_replicas, imported_keys_are_leftovers_if_the_last_slot_was_lo
     sim_run(sim, 4 * TIMEOUT);
     cr_assert(sim_set_slot(sim, 1, SLOT_COUNT - 1, CLUSTER_SETSLOT_IMPORTING, 2, NULL));
     cr_assert(sim_set_slot(sim, 1, SLOT_COUNT - 1, CLUSTER_SETSLOT_NODE, 1, NULL));
+    struct cluster_range last = { SLOT_COUNT - 1, SLOT_COUNT - 1 };
+    if (gives_up)
+        cr_assert(cluster_del_slots(sim_cluster(sim, 2), &last, 1, sim_now(sim), NULL));
     sim_heal(sim);
     sim_run(sim, 2 * TIMEOUT);
     cr_expect(slot_set_has(&sim_cluster(sim, 2)->slots.leftovers, 0));
     sim_free(sim);
+}
+
+Test(cluster_state_replicas, imported_keys_are_leftovers_if_the_last_slot_was_lost_meanwhile)
+{
+    lose_last_slot_while_importing(false);
+    lose_last_slot_while_importing(true);
 }
 
 /* A replica that was in sync may have them from an import that its primary didn't report. */
