@@ -162,8 +162,8 @@ static void findings_advise_on_mixed_copy(
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
         "%s has keys from before this move, which may be outdated, but it may also have the only "
-        "copy of others. "
-        "To finish the move, run %s --merge SLOTS; no key is lost, but deleted keys can reappear",
+        "copy of others. To finish the move, run %s --merge SLOTS; no key is lost, but deleted "
+        "keys can reappear",
         finding_node_name(model, target).text, command);
 }
 

@@ -164,7 +164,7 @@ void recovery_backup_advise_first(struct finding *finding, const struct model *m
 void recovery_backup_advise_isolated(struct finding *finding, const struct model *model, int node)
 {
     finding_advise(finding,
-        "first %s: it may have writes that its shard lacks, and will delete them when it rejoins. "
+        "first %s: it may have writes that its shard lacks, and could lose them when it rejoins. "
         "Then make sure that the other nodes can connect to its cluster bus port",
         recovery_backup_describe_memory(model, node).text);
 }
