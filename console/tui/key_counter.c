@@ -21,6 +21,7 @@ enum {
     FIRST_LOAD_AGE_MS = 2000, /* so that the first difference is available soon */
     EVERYWHERE_MS = 60000,
     STRAYS_S = 10,
+    RETRY_MS = 5000,
     SMALL = 20, /* nodes */
 };
 
@@ -30,7 +31,9 @@ struct key_counter {
     size_t others_max; /* for a count on all nodes, see model_key_count_start_elsewhere */
     struct model_key_count *running, *loads; /* loads: reads the load of slots; both may be NULL */
     struct slot_set requested;
-    struct node_id *targets; /* owned; nodes that are yet to be asked for all slots */
+    struct slot_set tried[2]; /* what has been requested lately, without and with bytes */
+    int64_t tried_at;         /* client_now() when the first count since then ended; 0: not yet */
+    struct node_id *targets;  /* owned; nodes that are yet to be asked for all slots */
     size_t target_count, target_capacity;
     bool bytes;            /* the bytes of the requested slots are wanted, too */
     int64_t everywhere_at; /* client_now() when all were last counted, or at the start */
@@ -116,6 +119,8 @@ static void key_counter_done(void *context, unsigned failed)
 {
     struct key_counter *counter = context;
     counter->running = NULL;
+    if (counter->tried_at == 0)
+        counter->tried_at = client_now();
     if (counter->everywhere == EVERYWHERE_OWNERS && slot_set_is_empty(&counter->requested)) {
         counter->everywhere = EVERYWHERE_OTHERS;
         counter->running = model_key_count_start_elsewhere(
@@ -134,15 +139,24 @@ static void key_counter_add(
     if (past_is_shown(counter->tui->past)) /* past key counts can't be requested */
         return;
     model_key_count_outdated(counter->tui->live, slots, bytes, max_age_ms, &outdated);
+    slot_set_add_all(&counter->tried[bytes], &outdated);
     counter->bytes |= bytes && !slot_set_is_empty(&outdated);
     slot_set_add_all(&counter->requested, &outdated);
     key_counter_start(counter);
 }
 
+/* The end of a count causes a redraw. So if a node refuses to count, a view would ask in a loop. */
 void key_counter_request(
-    struct key_counter *counter, const struct slot_set *slots, int64_t max_age_ms)
+    struct key_counter *counter, const struct slot_set *slots, bool bytes, int64_t max_age_ms)
 {
-    key_counter_add(counter, slots, false, max_age_ms);
+    struct slot_set untried = *slots;
+    if (counter->running == NULL && counter->tried_at != 0 &&
+        client_now() - counter->tried_at >= RETRY_MS) {
+        memset(counter->tried, 0, sizeof counter->tried);
+        counter->tried_at = 0;
+    }
+    slot_set_subtract(&untried, &counter->tried[bytes]);
+    key_counter_add(counter, &untried, bytes, max_age_ms);
 }
 
 void key_counter_request_bytes(

@@ -11,10 +11,11 @@ struct tui;
 
 struct key_counter *key_counter_new(struct tui *tui);
 void key_counter_free(struct key_counter *counter); /* before the model is freed; NULL is fine */
-/* Counts the keys of these slots, except where the last count is at most max_age_ms old. */
+/* For views: counts the keys of these slots, and with `bytes` also measures their memory usage,
+ * except where the last count is at most max_age_ms old. A failure is retried after some seconds. */
 void key_counter_request(
-    struct key_counter *counter, const struct slot_set *slots, int64_t max_age_ms);
-/* The same, and measures the memory usage of the keys. */
+    struct key_counter *counter, const struct slot_set *slots, bool bytes, int64_t max_age_ms);
+/* For plans: the same with `bytes`, but a failure is retried at once. */
 void key_counter_request_bytes(
     struct key_counter *counter, const struct slot_set *slots, int64_t max_age_ms);
 /* Reads the load of all slots again (slot_load.h), where the last reading is old. */

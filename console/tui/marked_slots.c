@@ -11,7 +11,7 @@ enum { MARKED_COUNT_AGE_MS = 10000, MARKED_RANGES_SHOWN = 2 };
 
 static void marked_slots_changed(struct tui *tui)
 {
-    key_counter_request(tui->key_counter, &tui->marked_slots, MARKED_COUNT_AGE_MS);
+    key_counter_request(tui->key_counter, &tui->marked_slots, false, MARKED_COUNT_AGE_MS);
     tui_redraw(tui);
 }
 

@@ -84,9 +84,9 @@ void slot_heat_ask(struct tui *tui, enum slot_heat heat)
     struct slot_set all = { { 0 } };
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (heat == SLOT_HEAT_KEYS)
-        key_counter_request(tui->key_counter, &all, KEYS_AGE_MS);
+        key_counter_request(tui->key_counter, &all, false, KEYS_AGE_MS);
     else if (heat == SLOT_HEAT_MEMORY)
-        key_counter_request_bytes(tui->key_counter, &all, MEMORY_AGE_MS);
+        key_counter_request(tui->key_counter, &all, true, MEMORY_AGE_MS);
     else if (slot_heat_rows[heat].load)
         key_counter_request_loads(tui->key_counter);
 }

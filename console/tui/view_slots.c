@@ -137,7 +137,7 @@ static void view_slots_count_keys(struct tui *tui, const struct slots *slots)
     unsigned first, last;
     view_slots_at_cursor(slots, &first, &last);
     slot_set_add_range(&set, first, last);
-    key_counter_request(tui->key_counter, &set, POINT_COUNT_AGE_MS);
+    key_counter_request(tui->key_counter, &set, false, POINT_COUNT_AGE_MS);
 }
 
 static int view_slots_draw_owner(
