@@ -369,20 +369,6 @@ static bool cli_plan_count(struct cli *cli, struct plan *plan)
     return false;
 }
 
-/* During the prompt, the data may have grown. */
-static bool cli_plan_confirm_plan(
-    struct cli *cli, const struct baseline *baseline, struct plan *plan)
-{
-    struct error why;
-    if (!cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?"))
-        return false;
-    if (cli->options.yes || plan_accepts_eviction(plan))
-        return true;
-    if (!cli_plan_count(cli, plan))
-        return false;
-    return !plan_would_evict(plan, cli->model, &why) || cli_plan_fail_outdated(cli, why.text);
-}
-
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
     struct buffer text = { 0 };
@@ -403,9 +389,10 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli_plan_keep_earlier(cli);
     cli_set(cli, "plan", plan_to_json(plan));
     if (!cli->options.dry_run && plan->step_count > 0)
-        code = !cli_plan_check_eviction(cli, plan)          ? CLI_PROBLEM
-               : cli_plan_confirm_plan(cli, baseline, plan) ? cli_plan_operate(cli, plan)
-                                                            : CLI_NOT_CONFIRMED;
+        code = !cli_plan_check_eviction(cli, plan) ? CLI_PROBLEM
+               : cli_plan_ask(cli, baseline, plan_losses(plan), "Run this plan?")
+                   ? cli_plan_operate(cli, plan)
+                   : CLI_NOT_CONFIRMED;
     free(baseline);
     cli->move_failed |= code != CLI_DONE && !slot_set_is_empty(&moved);
     bool reports_loss = plan->may_have_lost_keys && code == CLI_DONE && !cli->options.dry_run;

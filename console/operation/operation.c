@@ -37,6 +37,11 @@ static void operation_begin(struct operation *operation)
     step_disk_check(operation);
 }
 
+static void operation_end_outdated(struct operation *operation, const char *why)
+{
+    step_end(operation, OPERATION_FAILED, "the plan is outdated and was not run: %s", why);
+}
+
 static void operation_count_targets(struct operation *operation);
 
 static void operation_check_targets(void *context, unsigned failed)
@@ -49,7 +54,7 @@ static void operation_check_targets(void *context, unsigned failed)
     else if (plan_risks_recheck_targets(&operation->plan, operation->options.model, &why))
         operation_begin(operation);
     else
-        step_end(operation, OPERATION_FAILED, "the plan is outdated and was not run: %s", why.text);
+        operation_end_outdated(operation, why.text);
 }
 
 /* While the plan was shown, a target may have received an outdated copy of its new slots. */
@@ -67,6 +72,43 @@ static void operation_count_targets(struct operation *operation)
     free(targets);
     if (count == 0)
         operation_begin(operation);
+}
+
+static void operation_take_figures(struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    operation->keys_total = plan_key_count(&operation->plan);
+    if (operation->planned_keys != NULL)
+        memcpy(operation->planned_keys, model->slot_keys, sizeof model->slot_keys);
+}
+
+static void operation_check_sizes(void *context, unsigned failed)
+{
+    struct operation *operation = context;
+    struct error why;
+    operation->guard.count = NULL;
+    if (!plan_update_figures(&operation->plan, operation->options.model)) {
+        operation_end_outdated(operation, "one of its nodes has left the cluster");
+    } else if (plan_would_evict(&operation->plan, operation->options.model, &why)) {
+        operation_end_outdated(operation, why.text);
+    } else {
+        operation_take_figures(operation);
+        operation_count_targets(operation);
+    }
+}
+
+/* While the plan was shown, the data in its slots may have grown. */
+static void operation_measure_slots(struct operation *operation)
+{
+    struct model *model = operation->options.model;
+    struct slot_set moved;
+    plan_moved_slots(&operation->plan, &moved);
+    if (slot_set_is_empty(&moved) || plan_accepts_eviction(&operation->plan)) {
+        operation_count_targets(operation);
+        return;
+    }
+    operation->guard.count =
+        model_key_count_start(model, &moved, true, operation_check_sizes, operation);
 }
 
 struct operation *operation_start(struct client *client, const struct plan *plan,
@@ -88,13 +130,10 @@ struct operation *operation_start(struct client *client, const struct plan *plan
     operation->started = client_now();
     operation->rate_at = (double)operation->started;
     operation->slots_total = plan_slot_count(plan);
-    operation->keys_total = plan_key_count(plan);
-    if (plan_find_step(plan, PLAN_MOVE) != NULL) {
+    if (plan_find_step(plan, PLAN_MOVE) != NULL)
         operation->planned_keys = memory_alloc(sizeof options->model->slot_keys);
-        memcpy(
-            operation->planned_keys, options->model->slot_keys, sizeof options->model->slot_keys);
-    }
-    step_later(operation, 0, options->was_confirmed ? operation_count_targets : operation_begin);
+    operation_take_figures(operation);
+    step_later(operation, 0, options->was_confirmed ? operation_measure_slots : operation_begin);
     return operation;
 }
 

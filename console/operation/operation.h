@@ -59,7 +59,7 @@ struct operation_options {
     int64_t request_ms;    /* limit of a request; 0: the client's */
     int64_t wait_ms;       /* limit for waiting until nodes agree; 0: 60 s */
     unsigned migrate_keys; /* keys of one MIGRATE; 0: 100 */
-    bool was_confirmed;    /* the plan has waited for a user, so its targets are checked again */
+    bool was_confirmed; /* the plan has waited for a user, so sizes and targets are checked again */
     /* Of a larger operation that this one is a part of, see operation_file.h; NULL: it gets a file
      * of its own. */
     struct operation_file *file;

@@ -318,10 +318,7 @@ static bool plan_dialog_is_cut(struct tui *tui, void *state)
 static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
-    struct error why;
-    if (!dialog->plan.evicts && plan_would_evict(&dialog->plan, tui->model, &why))
-        tasks_show_outdated(tui->tasks, why.text);
-    else if (tasks_check_baseline(tui->tasks, dialog->baseline))
+    if (tasks_check_baseline(tui->tasks, dialog->baseline))
         tasks_start(tui->tasks, &dialog->plan);
     tui_close_dialog(tui);
 }

@@ -147,17 +147,13 @@ void tasks_watch_baseline(struct tasks *tasks)
     model_poll_ask_settings(tasks->tui->live);
 }
 
-void tasks_show_outdated(struct tasks *tasks, const char *change)
-{
-    tui_show_message(tasks->tui, MODEL_BAD, "the plan is outdated and was not run: %s", change);
-}
-
 bool tasks_check_baseline(struct tasks *tasks, const struct baseline *baseline)
 {
     struct error change;
     if (baseline_holds(baseline, tasks->tui->model, &change))
         return true;
-    tasks_show_outdated(tasks, change.text);
+    tui_show_message(
+        tasks->tui, MODEL_BAD, "the plan is outdated and was not run: %s", change.text);
     return false;
 }
 

@@ -32,8 +32,6 @@ bool tasks_may_start(struct tasks *tasks);
 /* Makes the next poll read the directives, which polls rarely do. A dialog with a baseline calls
  * this whenever it is drawn. */
 void tasks_watch_baseline(struct tasks *tasks);
-/* Shows the message that a plan was not run because of this change. */
-void tasks_show_outdated(struct tasks *tasks, const char *change);
 /* False, with a message, if the cluster has changed since a plan was made. */
 bool tasks_check_baseline(struct tasks *tasks, const struct baseline *baseline);
 /* Starts the plan. False, with a message, if an operation is running. */

@@ -680,6 +680,37 @@ Test(tui, a_plan_does_not_use_old_sizes_of_slots, CASE_TEST)
     terminal_wait(terminal, SHOW_MS, " MB) from");
 }
 
+Test(tui, runs_no_plan_whose_slots_have_outgrown_the_target, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *source = owner(cluster, 0), *target = owner(cluster, 16383);
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    node_expect(target, "OK", "CONFIG SET maxmemory 10mb");
+    struct terminal *terminal =
+        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
+    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
+    command(terminal, "mark 0");
+    command(terminal, scratch_printf("reshard %d", node_port(target)));
+    terminal_wait(terminal, SHOW_MS, " B) from");
+    node_expect(source, "20000000", "SETRANGE {06S} 19999999 x");
+    expect_outdated_plan(terminal, source, "Enter");
+    node_expect(source, "1", "DBSIZE");
+}
+
+Test(tui, a_count_that_is_refused_is_not_repeated_at_once, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *node = owner(cluster, 0);
+    node_expect(node, "OK", "ACL SETUSER default -cluster|countkeysinslot -cluster|slot-stats");
+    struct terminal *terminal = open_map(cluster, 80, 24, "");
+    node_expect(node, "OK", "CONFIG RESETSTAT");
+    wait_until(OPERATION_MS, node_calls(node, "cluster|info") >= 3);
+    int64_t refused = node_info_number(node, "total_error_replies");
+    cr_expect_lt(refused, 500, "%lld", (long long)refused);
+    quit(terminal);
+}
+
 Test(tui, fails_over_by_keys)
 {
     struct cluster *cluster = start_cluster();
