@@ -208,6 +208,10 @@ static int cli_plan_report(struct plan_run *run)
                 cli, CLI_PROBLEM, "interrupted, but this was completed: %s", report->text);
         return CLI_DONE;
     }
+    if (report->change.text[0] != '\0') {
+        cli_plan_fail_outdated(cli, report->change.text);
+        return CLI_NOT_CONFIRMED;
+    }
     return cli_fail(cli, CLI_PROBLEM, "%s%s%s%s%s", report->text,
         report->state[0] != '\0' ? "\ncurrent state: " : "", report->state,
         report->resume[0] != '\0' ? "\nto continue: " : "", report->resume);

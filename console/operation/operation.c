@@ -39,6 +39,7 @@ static void operation_begin(struct operation *operation)
 
 static void operation_end_outdated(struct operation *operation, const char *why)
 {
+    error_set(&operation->report.change, "%s", why);
     step_end(operation, OPERATION_FAILED, "the plan is outdated and was not run: %s", why);
 }
 

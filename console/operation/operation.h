@@ -53,6 +53,7 @@ struct operation_report {
     char state[512];   /* the state of the cluster where the operation did not finish: "slot 77 is
                           open: 7001 migrating, 7003 importing, 12 keys moved" */
     char resume[1024]; /* the command that continues from there */
+    struct error change; /* what has made the plan outdated, so that nothing was run */
 };
 
 struct operation_options {
