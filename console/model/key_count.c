@@ -210,6 +210,7 @@ static void key_count_end_sample(const struct counting *counting)
     if (measured == 0 || keys < 0)
         return;
     model->slot_bytes[counting->slot] = (int64_t)(bytes / weight * (double)keys);
+    slot_set_remove(&model->slots_unmeasured, counting->slot);
     if (keys > measured)
         slot_set_add(&model->slots_sampled, counting->slot);
     else
@@ -308,17 +309,17 @@ static void key_count_keep(
     struct model *model = count->model;
     model->slot_keys[slot] = (int32_t)keys;
     model->slot_keys_at[slot] = client_now();
-    slot_set_remove(&model->slots_unmeasured, slot);
     if (bytes >= 0 || keys == 0) {
+        slot_set_remove(&model->slots_unmeasured, slot);
         model->slot_bytes[slot] = keys == 0 ? 0 : bytes;
         if (keys > NODE_SAMPLE)
             slot_set_add(&model->slots_sampled, slot);
         else
             slot_set_remove(&model->slots_sampled, slot);
-    } else if (count->bytes) {
-        slot_set_add(&count->unsampled, slot);
     } else {
         slot_set_add(&model->slots_unmeasured, slot);
+        if (count->bytes)
+            slot_set_add(&count->unsampled, slot);
     }
 }
 

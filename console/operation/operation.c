@@ -7,6 +7,7 @@
 #include "console/model/key_count.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
+#include "console/operation/plan_build.h"
 #include "console/operation/plan_risks.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
@@ -83,6 +84,26 @@ static void operation_take_figures(struct operation *operation)
         memcpy(operation->planned_keys, model->slot_keys, sizeof model->slot_keys);
 }
 
+/* Whether a target with a maxmemory would be judged by sizes from before the confirmation. */
+static bool operation_has_old_sizes(const struct operation *operation)
+{
+    const struct model *model = operation->options.model;
+    for (struct plan_build_move move = { 0 };
+         plan_build_next_move(&operation->plan, model, &move);) {
+        if (move.to == MODEL_NOBODY || model->nodes[move.to]->figures.memory_max <= 0 ||
+            move.step->left_behind)
+            continue;
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            if (slot_set_has(move.step->slots, s) && model->slot_bytes[s] > 0 &&
+                (model->slot_keys_at[s] < operation->started ||
+                    slot_set_has(&model->slots_unmeasured, s)))
+                return true;
+    }
+    return false;
+}
+
+static void operation_measure_slots(struct operation *operation);
+
 static void operation_check_sizes(void *context, unsigned failed)
 {
     struct operation *operation = context;
@@ -92,7 +113,13 @@ static void operation_check_sizes(void *context, unsigned failed)
         operation_end_outdated(operation, "one of its nodes has left the cluster");
     } else if (plan_would_evict(&operation->plan, operation->options.model, &why)) {
         operation_end_outdated(operation, why.text);
+    } else if (operation_has_old_sizes(operation)) {
+        if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
+            step_later(operation, STEP_RETRY_MS, operation_measure_slots);
+        else
+            operation_end_outdated(operation, "the sizes of its slots can no longer be measured");
     } else {
+        operation->guard.polls = 0;
         operation_take_figures(operation);
         operation_count_targets(operation);
     }

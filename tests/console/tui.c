@@ -680,7 +680,7 @@ Test(tui, a_plan_does_not_use_old_sizes_of_slots, CASE_TEST)
     terminal_wait(terminal, SHOW_MS, " MB) from");
 }
 
-Test(tui, runs_no_plan_whose_slots_have_outgrown_the_target, CASE_TEST)
+static void outgrow_the_target(bool can_measure)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
@@ -694,8 +694,20 @@ Test(tui, runs_no_plan_whose_slots_have_outgrown_the_target, CASE_TEST)
     command(terminal, scratch_printf("reshard %d", node_port(target)));
     terminal_wait(terminal, SHOW_MS, " B) from");
     node_expect(source, "20000000", "SETRANGE {06S} 19999999 x");
+    if (!can_measure)
+        node_expect(source, "OK", "ACL SETUSER default -memory|usage");
     expect_outdated_plan(terminal, source, "Enter");
     node_expect(source, "1", "DBSIZE");
+}
+
+Test(tui, runs_no_plan_whose_slots_have_outgrown_the_target, CASE_TEST)
+{
+    outgrow_the_target(true);
+}
+
+Test(tui, runs_no_plan_whose_slots_can_no_longer_be_measured, CASE_TEST)
+{
+    outgrow_the_target(false);
 }
 
 Test(tui, a_count_that_is_refused_is_not_repeated_at_once, CASE_TEST)
