@@ -234,6 +234,19 @@ static void expect_loss_to_be_reported(const char *slots)
     cr_expect(slotctl_printed("moved keys may be lost"), "%s", slotctl_output);
 }
 
+/* Starts to move one key from the first node to the second. MIGRATE waits for CLIENT UNPAUSE. */
+static pid_t start_blocked_move(struct cluster *cluster, int port)
+{
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
+    slotctl_wait_clean(cluster);
+    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(scratch_path("reshard"),
+        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target)));
+    wait_until(30000, strstr(node_text(source, "CLIENT LIST"), "cmd=migrate") != NULL);
+    return pid;
+}
+
 /* slotctl is stopped, so that it can't ask the target for the offset of the first keys. */
 static void expect_unrecorded_keys_to_be_reported(int signal_to_slotctl)
 {
@@ -242,12 +255,7 @@ static void expect_unrecorded_keys_to_be_reported(int signal_to_slotctl)
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1],
                 *replica = cluster_replica_of(cluster, target);
     int port = cluster_first_port(cluster);
-    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
-    slotctl_wait_clean(cluster);
-    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE"); /* holds the MIGRATE */
-    pid_t pid = slotctl_start(scratch_path("reshard"),
-        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target)));
-    wait_until(30000, strstr(node_text(source, "CLIENT LIST"), "cmd=migrate") != NULL);
+    pid_t pid = start_blocked_move(cluster, port);
     kill(pid, SIGSTOP);
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_expect(replica, "1", "CLIENT KILL TYPE master");
@@ -281,12 +289,7 @@ Test(console_takeover, fix_does_not_call_a_move_repaired_that_may_have_lost_keys
         2, 1, "appendonly yes\ncluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     int port = node_port(source);
-    node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
-    slotctl_wait_clean(cluster);
-    node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE"); /* holds the MIGRATE */
-    pid_t pid = slotctl_start(scratch_path("reshard"),
-        scratch_printf("-p %d --yes reshard --to %d --range 0", port, node_port(target)));
-    wait_until(30000, strstr(node_text(source, "CLIENT LIST"), "cmd=migrate") != NULL);
+    pid_t pid = start_blocked_move(cluster, port);
     kill(pid, SIGKILL);
     node_expect(source, "OK", "CLIENT UNPAUSE");
     wait_until(30000, slotctl_has_ended(pid));

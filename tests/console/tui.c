@@ -636,6 +636,17 @@ Test(tui, runs_no_plan_from_before_a_directive_was_changed, CASE_TEST)
     quit(terminal);
 }
 
+/* Opens the dashboard on a cluster of two nodes, and in it the plan to move the slot. */
+static struct terminal *plan_move_of_slot(struct cluster *cluster, int slot, struct node *to)
+{
+    struct terminal *terminal =
+        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(owner(cluster, 16383)));
+    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
+    command(terminal, scratch_printf("mark %d", slot));
+    command(terminal, scratch_printf("reshard %d", node_port(to)));
+    return terminal;
+}
+
 /* Once it has received a key, nothing would show that the copy comes from an old file. */
 Test(tui, moves_no_keys_to_a_redis_node_with_an_outdated_copy, CASE_TEST)
 {
@@ -650,11 +661,7 @@ Test(tui, moves_no_keys_to_a_redis_node_with_an_outdated_copy, CASE_TEST)
     node_kill(source);
     node_restart(source);
     wait_until(OPERATION_MS, strstr(node_text(source, "CLUSTER INFO"), "cluster_state:ok") != NULL);
-    struct terminal *terminal =
-        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
-    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
-    command(terminal, "mark 16383");
-    command(terminal, scratch_printf("reshard %d", node_port(source)));
+    struct terminal *terminal = plan_move_of_slot(cluster, 16383, source);
     terminal_wait(terminal, SHOW_MS, "has a copy of slot 0 that may be outdated");
 }
 
@@ -666,11 +673,7 @@ Test(tui, a_plan_does_not_use_old_sizes_of_slots, CASE_TEST)
     struct node *source = owner(cluster, 0), *target = owner(cluster, 16383);
     const char *reshard = scratch_printf("reshard %d", node_port(target));
     node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
-    struct terminal *terminal =
-        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
-    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
-    command(terminal, "mark 0");
-    command(terminal, reshard);
+    struct terminal *terminal = plan_move_of_slot(cluster, 0, target);
     terminal_wait(terminal, SHOW_MS, " B) from");
     terminal_press(terminal, "Escape");
     node_expect(source, "5000000", "SETRANGE {06S} 4999999 x");
@@ -687,11 +690,7 @@ static void outgrow_the_target(bool can_measure)
     struct node *source = owner(cluster, 0), *target = owner(cluster, 16383);
     node_expect(source, "OK", "SET {06S} v"); /* slot 0 */
     node_expect(target, "OK", "CONFIG SET maxmemory 10mb");
-    struct terminal *terminal =
-        terminal_start(120, 40, "", "%s -p %d", console_path(), node_port(target));
-    terminal_wait(terminal, SHOW_MS, "2 nodes  16384 slots");
-    command(terminal, "mark 0");
-    command(terminal, scratch_printf("reshard %d", node_port(target)));
+    struct terminal *terminal = plan_move_of_slot(cluster, 0, target);
     terminal_wait(terminal, SHOW_MS, " B) from");
     node_expect(source, "20000000", "SETRANGE {06S} 19999999 x");
     if (!can_measure)
