@@ -310,7 +310,7 @@ static void rolling_name_rest(const struct rolling *rolling)
         buffer_printf(
             &error, "to continue with the remaining nodes: %.*s", (int)rest.len, rest.data);
     else
-        buffer_append_text(&error, "no other node remains");
+        buffer_append_text(&error, "there are no remaining nodes");
     buffer_free(&rest);
     cli_fail(rolling->cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
     buffer_free(&error);

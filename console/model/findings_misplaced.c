@@ -161,8 +161,8 @@ static void findings_advise_on_mixed_copy(
     char command[sizeof finding->advice];
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
-        "%s has keys from before this move, which may be outdated, but it may also have the only "
-        "copy of others. To finish the move, run %s --merge SLOTS; no key is lost, but deleted "
+        "%s already had keys in these slots before the move. Some may be outdated, and others may "
+        "exist nowhere else. To finish the move, run %s --merge SLOTS; no key is lost, but deleted "
         "keys can reappear",
         finding_node_name(model, target).text, command);
 }

@@ -87,7 +87,7 @@ struct model {
     int32_t open_keys[SLOT_COUNT];    /* for an open slot: keys at its other end at that time */
     int64_t slot_bytes[SLOT_COUNT];   /* of these keys and their values; or MODEL_KEYS_UNKNOWN */
     struct slot_set slots_sampled;    /* whose bytes are estimated from some of their keys */
-    struct slot_set slots_unmeasured; /* whose keys have been counted since their bytes were */
+    struct slot_set slots_unmeasured; /* whose slot_bytes is older than their slot_keys */
     struct slot_load *slot_loads;     /* see slot_load.h; NULL: none requested yet */
 
     /* Numbers of slots: with an owner; with an owner that serves them; with several owners named;

@@ -110,14 +110,15 @@ static void operation_check_sizes(void *context, unsigned failed)
     struct error why;
     operation->guard.count = NULL;
     if (!plan_update_figures(&operation->plan, operation->options.model)) {
-        operation_end_outdated(operation, "one of its nodes has left the cluster");
+        operation_end_outdated(operation, "a node in the plan has left the cluster");
     } else if (plan_would_evict(&operation->plan, operation->options.model, &why)) {
         operation_end_outdated(operation, why.text);
     } else if (operation_has_old_sizes(operation)) {
         if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
             step_later(operation, STEP_RETRY_MS, operation_measure_slots);
         else
-            operation_end_outdated(operation, "the sizes of its slots can no longer be measured");
+            operation_end_outdated(
+                operation, "the size of the slots to move could not be measured again");
     } else {
         operation->guard.polls = 0;
         operation_take_figures(operation);

@@ -490,7 +490,7 @@ bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, st
            error_set(error, "a target has received keys in some of these slots");
 }
 
-static bool plan_risks_cleans_up(const struct plan *plan)
+static bool plan_risks_repairs_or_resumes(const struct plan *plan)
 {
     for (size_t i = 0; i < plan->step_count; i++)
         if (plan->steps[i].resumed)
@@ -503,7 +503,7 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
     struct error warning;
     int restarted = interrupted_find_restarted(model);
     bool lacks_arrivals = interrupted_find_lost_keys(model, &warning);
-    lacks_arrivals |= plan_risks_cleans_up(plan) && warning.text[0] != '\0';
+    lacks_arrivals |= plan_risks_repairs_or_resumes(plan) && warning.text[0] != '\0';
     plan->may_have_lost_keys |=
         restarted != MODEL_NOBODY || lacks_arrivals || model->move_loss[0] != '\0';
     if (model->move_loss[0] != '\0')
@@ -548,8 +548,8 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
                 finding_node_name(model, to).text);
         if (slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers) && move.step->resumed)
             plan_note(plan,
-                "warning: %s has keys in these slots from before this move. They may be outdated, "
-                "so deleted keys can reappear",
+                "warning: %s already had keys in these slots before the move. They may be "
+                "outdated, so deleted keys can reappear",
                 finding_node_name(model, to).text);
         plan_risks_note_absent_replicas(plan, model, to);
         plan_risks_note_lost_replica(plan, model, to);

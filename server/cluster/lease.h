@@ -17,7 +17,7 @@ struct lease {
     int64_t slotless;       /* when this node last had no slots; 0: not since its start */
     int64_t elected_until;  /* it lasts at least until then, because of an election */
     int64_t lost;           /* when the lease was lost; 0: it is held */
-    int64_t regained;       /* when it was last held again after a loss; 0: never */
+    int64_t regained;       /* when the lease was last regained; 0: never */
     int64_t majority;       /* when a majority began to answer; 0: none does */
     uint64_t contest_epoch; /* of the last election against this node that it has heard of */
     bool is_opposed;        /* a majority answers, but not without objections */

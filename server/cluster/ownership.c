@@ -290,7 +290,7 @@ static struct cluster_node *ownership_choose_primary(
 }
 
 /* This primary has lost its last slot while it was away. A successor may have finished its imports. */
-static void ownership_distrust_imports(struct cluster *cluster)
+static void ownership_mark_imports_as_leftovers(struct cluster *cluster)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.importing_from[slot] != NULL &&
@@ -305,7 +305,7 @@ void ownership_release(struct cluster *cluster, unsigned slot)
     if (is_doubtful && cluster->host.count_keys(cluster->host.context, slot) > 0)
         ownership_set_leftover(cluster, slot, true);
     if (is_doubtful && cluster->myself->slot_count == 0)
-        ownership_distrust_imports(cluster);
+        ownership_mark_imports_as_leftovers(cluster);
 }
 
 /* Returns whether the losses have made this node a replica of another primary. */
@@ -318,7 +318,7 @@ static bool ownership_follow_after_losses(
     if (primary != NULL)
         node_role_follow_claimer(cluster, primary);
     else if (losses->was_away && node_is_primary(cluster->myself))
-        ownership_distrust_imports(cluster);
+        ownership_mark_imports_as_leftovers(cluster);
     return primary != NULL;
 }
 
