@@ -80,20 +80,35 @@ static bool lost_keys_has_inherited_refill(
     return false;
 }
 
+/* Whether a shard with other slots was seen with this origin. A node has that origin after it has
+ * joined that shard, as the nodes of a drained one do. */
+static bool lost_keys_is_foreign_origin(
+    const struct model *model, const struct model_last_seen *seen, const char *origin)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_last_seen *other = &model->nodes[i]->last_seen;
+        if (other->slots > 0 && other->first_slot != seen->first_slot && !other->is_refilled &&
+            strcmp(other->origin, origin) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Redis and Valkey don't pass the ID on, and a node from another shard has its own. */
 static bool lost_keys_has_new_origin(
-    const struct model_last_seen *seen, const struct model_node *node)
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
     const struct model_last_seen *own = &node->last_seen;
     const char *origin = node->figures.origin;
     return strlen(origin) == NODE_ID_LEN && own->wall != 0 &&
            strcmp(own->replid, seen->replid) == 0 && seen->origin[0] != '\0' &&
-           strcmp(origin, seen->origin) != 0 && strcmp(origin, own->origin) != 0;
+           strcmp(origin, seen->origin) != 0 && strcmp(origin, own->origin) != 0 &&
+           !lost_keys_is_foreign_origin(model, seen, origin);
 }
 
 bool lost_keys_has_started_over(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    return lost_keys_has_new_origin(seen, node) ||
+    return lost_keys_has_new_origin(model, seen, node) ||
            lost_keys_has_inherited_refill(model, seen, node);
 }
