@@ -108,8 +108,15 @@ static void findings_advise_on_leftovers(
         return;
     int64_t owned = model_key_count_sum(model, finding->slots);
     if (copied > 0 && owned >= 0)
-        text_print(counts, sizeof counts, "the copy has %s, and the owner has %s. ",
-            format_keys(&copied_text, copied), format_keys(&owned_text, owned));
+        text_print(counts, sizeof counts, "the copy has %s, and the owner has %s%s. ",
+            format_keys(&copied_text, copied), format_keys(&owned_text, owned),
+            owned < copied
+                ? ", so some exist only in the copy: discard it only if clients have deleted them"
+                : "");
+    if (copied > 0 && owned == 0) {
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "these keys appear to be missing";
+    }
     memcpy(command, finding->advice, sizeof command);
     bool has_flushslot = !model->nodes[holder]->imported_keys_are_from_rdb;
     finding_advise(finding,

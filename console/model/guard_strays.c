@@ -7,6 +7,11 @@
 
 static bool guard_fail_open(const struct model *model, int node, unsigned slot, struct error *error)
 {
+    if (open_slots_is_leftover(model, slot))
+        return error_set(error,
+            "%s has a copy of slot %u, which may be outdated or the only one: run slotctl check, "
+            "and merge or discard it first",
+            finding_node_name(model, model->slots[slot].importing_at).text, slot);
     return error_set(error,
         "slot %u is open, and %s is one end of its move, so keys could be left behind: wait for "
         "the reshard to end, or run slotctl fix slots-open",
@@ -137,6 +142,8 @@ static bool guard_is_swapping(const struct model *model, int node)
 static bool guard_fail_importing(const struct model *model, unsigned slot, struct error *error)
 {
     int owner = model->slots[slot].owner;
+    if (open_slots_is_leftover(model, slot))
+        return guard_fail_open(model, model->slots[slot].importing_at, slot, error);
     if (owner != MODEL_NOBODY && guard_is_swapping(model, owner))
         return error_set(error,
             "it is importing slot %u. To roll that move back, run CLUSTER SETSLOT %u STABLE on %s, "
@@ -173,11 +180,15 @@ static bool guard_check_other_slots(
 bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error)
 {
-    return guard_check_other_slots(model, index, leaving, error) ||
-           error_prefix(error,
-               "%s must keep its highest slot for now, because a primary that loses all its slots "
-               "becomes a replica and deletes its keys",
-               finding_node_name(model, index).text);
+    if (guard_check_other_slots(model, index, leaving, error))
+        return true;
+    if (model->nodes[index]->slot_count == 0)
+        return error_prefix(
+            error, "%s may have keys that no other node has", finding_node_name(model, index).text);
+    return error_prefix(error,
+        "%s must keep its highest slot for now, because a primary that loses all its slots "
+        "becomes a replica and deletes its keys",
+        finding_node_name(model, index).text);
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one

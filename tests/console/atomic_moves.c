@@ -265,12 +265,15 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
 
     cr_expect_eq(slotctl("%s fix slots-open --yes --accept-loss all", options), 1);
     cr_expect(slotctl_printed("may be outdated") &&
-                  slotctl_printed("the copy has 3 keys, and the owner has 1 key") &&
+                  slotctl_printed("the copy has 3 keys, and the owner has 1 key, so some exist") &&
                   slotctl_printed("CLUSTER FLUSHSLOT") && slotctl_printed("--merge SLOTS") &&
                   slotctl_printed("only the slots of this finding"),
         "%s", slotctl_output);
     cr_expect_eq(slotctl("%s reshard --to %s --range 3300 --yes", options, node_id(holder)), 1);
     cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    cr_expect(slotctl("%s remove %s --yes", options, node_id(holder)) == 1 &&
+                  slotctl_printed("merge or discard it first"),
+        "%s", slotctl_output);
     node_expect(owner, "1", "DBSIZE");
 
     node_expect(owner, "OK", "ACL SETUSER default -cluster|setslot");
