@@ -322,7 +322,7 @@ Test(console_peers, keys_that_a_new_replica_deletes_are_reported, LONG_TEST)
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(20000, slotctl_finds(options, "slots-open", "problem", "may have deleted the keys"));
     cluster_wait_ok(cluster, 20000);
-    expect_done("%s fix slots-open --yes", options);
+    cr_expect_eq(slotctl("%s fix slots-open --yes", options), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("keys of slot 15495 may be lost") &&
                   slotctl_printed("but keys may have been lost"),
         "%s", slotctl_output);
