@@ -441,7 +441,9 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     if (!finding_has_figures(other))
         return NULL;
     if (recovery_lacks_most(model, node, other->figures.keys))
-        return "lacks most of the keys that it had";
+        return node->last_seen.slots > other->slot_count
+                   ? "has far fewer keys than it had, but also fewer slots"
+                   : "lacks most of the keys that it had";
     if (capacity_lacks_database(other, node))
         return "lacks a database in which it had keys";
     struct model_last_seen known = recovery_last_known(node);
