@@ -109,6 +109,7 @@ static void key_count_free_request(struct counting *counting)
 
 static void key_count_take_keys(struct counting *counting, const redisReply *reply);
 static void key_count_take_stats(struct counting *counting, const redisReply *reply);
+static void key_count_take_usage(struct counting *counting, const redisReply *reply);
 
 static void key_count_answered(void *context, struct client_answer *answer)
 {
@@ -129,6 +130,9 @@ static void key_count_answered(void *context, struct client_answer *answer)
     if (node != MODEL_NOBODY && counting->take == key_count_take_stats)
         permission_keep(
             count->model->nodes[node], PERMISSION_SLOT_STATS, permission_is_denial(answer->reply));
+    if (node != MODEL_NOBODY && counting->sample != NULL && answer->reply != NULL &&
+        (counting->take == key_count_take_usage || permission_is_denial(answer->reply)))
+        count->model->nodes[node]->refuses_samples = permission_is_denial(answer->reply);
     if (counting->previous != NULL)
         counting->previous->next = counting->next;
     else

@@ -319,8 +319,9 @@ struct model_node {
     struct model_migration migrations[MODEL_MIGRATIONS]; /* some of those in progress */
     struct model_stray *strays; /* owned; by slot; as last counted, see key_count.h */
     size_t stray_count, stray_capacity;
-    int64_t strays_at;   /* client_now() when it was last asked for all slots, or became known */
-    bool strays_unknown; /* some slots could not be counted then */
+    int64_t strays_at;    /* client_now() when it was last asked for all slots, or became known */
+    bool strays_unknown;  /* some slots could not be counted then */
+    bool refuses_samples; /* it denies the commands that measure the sizes of keys */
     /* The slots without an owner for which it has reported a key count. They may be among the
      * strays. */
     struct slot_set counted;

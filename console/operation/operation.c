@@ -93,10 +93,11 @@ static bool operation_has_old_sizes(const struct operation *operation)
         if (move.to == MODEL_NOBODY || model->nodes[move.to]->figures.memory_max <= 0 ||
             move.step->left_behind)
             continue;
+        bool is_measurable = !model->nodes[move.from]->refuses_samples;
         for (unsigned s = 0; s < SLOT_COUNT; s++)
-            if (slot_set_has(move.step->slots, s) && model->slot_bytes[s] > 0 &&
+            if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != MODEL_KEYS_UNKNOWN &&
                 (model->slot_keys_at[s] < operation->started ||
-                    slot_set_has(&model->slots_unmeasured, s)))
+                    (is_measurable && slot_set_has(&model->slots_unmeasured, s))))
                 return true;
     }
     return false;
@@ -109,9 +110,7 @@ static void operation_check_sizes(void *context, unsigned failed)
     struct operation *operation = context;
     struct error why;
     operation->guard.count = NULL;
-    if (!plan_update_figures(&operation->plan, operation->options.model)) {
-        operation_end_outdated(operation, "a node in the plan has left the cluster");
-    } else if (plan_would_evict(&operation->plan, operation->options.model, &why)) {
+    if (!plan_remeasure(&operation->plan, operation->options.model, &why)) {
         operation_end_outdated(operation, why.text);
     } else if (operation_has_old_sizes(operation)) {
         if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
@@ -132,7 +131,7 @@ static void operation_measure_slots(struct operation *operation)
     struct model *model = operation->options.model;
     struct slot_set moved;
     plan_moved_slots(&operation->plan, &moved);
-    if (slot_set_is_empty(&moved) || plan_accepts_eviction(&operation->plan)) {
+    if (slot_set_is_empty(&moved) || operation->plan.eviction == PLAN_EVICTION_ACCEPTED) {
         operation_count_targets(operation);
         return;
     }

@@ -46,6 +46,7 @@ struct plan_node {
     bool lacks_aof;             /* so it may lose keys in a restart */
     bool is_barred;             /* PLAN_BAR_ELECTION is in effect */
     bool has_saved;             /* a snapshot has all keys that the plan moves to it */
+    bool evicts;                /* the notes say that it evicts keys; see plan_would_evict */
     bool keeps_unclaimed_slots; /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
@@ -125,7 +126,6 @@ struct plan {
     bool may_have_lost_keys;      /* keys of its slots may be lost already; the notes say so */
     int64_t abandoned_keys;       /* of a repair: about how many keys its reassigned slots had */
     bool has_seen_abandoned;      /* otherwise that number is extrapolated */
-    bool evicts;                  /* see plan_would_evict; the notes say so */
     enum plan_eviction eviction;
     bool replace;         /* of a reshard: overwrite keys that the target already has */
     enum plan_measure by; /* of a rebalance */
@@ -286,11 +286,15 @@ bool plan_would_evict(const struct plan *plan, const struct model *model, struct
 /* The same for a single move of the plan. */
 bool plan_step_would_evict(const struct plan *plan, const struct plan_step *step,
     const struct model *model, struct error *why);
-/* Whether the user has accepted evictions, with an option or by confirming the plan. */
-static inline bool plan_accepts_eviction(const struct plan *plan)
+/* Whether the user has accepted evictions on this node of the plan: with an option, or by
+ * confirming a plan that names the node. */
+static inline bool plan_accepts_eviction(const struct plan *plan, int node)
 {
-    return plan->evicts || plan->eviction == PLAN_EVICTION_ACCEPTED;
+    return plan->nodes[node].evicts || plan->eviction == PLAN_EVICTION_ACCEPTED;
 }
+/* Like plan_update_figures, for a plan that has been confirmed. Fails with the reason if a node
+ * that the plan didn't name would now evict keys, or if one that it named would receive far more. */
+bool plan_remeasure(struct plan *plan, const struct model *model, struct error *why);
 /* Appends advice to the `why` of plan_would_evict: how to avoid or accept a repair's evictions. */
 void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);
 

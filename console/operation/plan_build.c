@@ -282,7 +282,7 @@ static void plan_build_keys_at(
     *keys = node == state->owner ? counted : model->open_keys[slot];
     if (*keys == 0)
         *bytes = 0;
-    else if (measured >= 0 && counted > 0)
+    else if (measured > 0 && counted > 0)
         *bytes = measured / counted * *keys;
     else if (figures->keys > 0 && figures->dataset >= 0)
         *bytes = (double)figures->dataset / (double)figures->keys * *keys;
@@ -414,7 +414,9 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
             (only != NULL && move.step != only))
             continue;
         const struct model_figures *from = &model->nodes[move.from]->figures;
-        bool may_have_all = move.step->is_average && from->keys > 0 && from->dataset > 0;
+        bool is_guessed = move.step->is_average ||
+                          (model->nodes[move.from]->refuses_samples && move.step->keys > 0);
+        bool may_have_all = is_guessed && from->keys > 0 && from->dataset > 0;
         arrival.bytes += may_have_all ? from->dataset : plan_build_step_bytes(move.step, from);
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
             if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != 0)
@@ -481,10 +483,9 @@ void plan_note_memory(struct plan *plan, const struct model *model)
     const char *later = plan->notes + plan->memory_notes.end; /* an earlier estimate is removed */
     memmove(plan->notes + plan->memory_notes.start, later, strlen(later) + 1);
     plan->memory_notes.start = strlen(plan->notes);
-    plan->evicts = false;
     for (int n = 0; n < (int)plan->node_count; n++) {
         enum capacity_room room = plan_build_find_room(plan, model, n, NULL, &why);
-        plan->evicts |= room == CAPACITY_EVICTS;
+        plan->nodes[n].evicts = room == CAPACITY_EVICTS;
         if (room != CAPACITY_HAS_ROOM)
             plan_note(plan, "%s", why.text);
         else if (plan_build_is_full_source(plan, model, n))
@@ -523,6 +524,38 @@ bool plan_update_figures(struct plan *plan, const struct model *model)
         plan_note(plan,
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
     return true;
+}
+
+/* `shown` is the same plan with the figures that the user has seen. */
+static bool plan_build_check_growth(const struct plan *plan, const struct plan *shown,
+    const struct model *model, int node, struct error *why)
+{
+    enum { TOLERATED_BYTES = 1024 * 1024 };
+    if (!plan->nodes[node].evicts)
+        return true;
+    if (!shown->nodes[node].evicts)
+        return plan_build_find_room(plan, model, node, NULL, why) != CAPACITY_EVICTS;
+    const struct model_node *target = model->nodes[model_find_id(model, &plan->nodes[node].id)];
+    int64_t then = plan_build_find_arrival(shown, model, node, NULL, target).bytes,
+            now = plan_build_find_arrival(plan, model, node, NULL, target).bytes;
+    struct format before, after;
+    return now <= 2 * then + TOLERATED_BYTES ||
+           error_set(why, "%s would now receive about %s instead of %s, and evict more keys",
+               plan->nodes[node].name, format_bytes(&after, now), format_bytes(&before, then));
+}
+
+bool plan_remeasure(struct plan *plan, const struct model *model, struct error *why)
+{
+    struct plan shown;
+    plan_copy(&shown, plan);
+    bool ok = plan_update_figures(plan, model) ||
+              error_set(why, "a node in the plan has left the cluster");
+    for (int n = 0; n < (int)plan->node_count; n++) {
+        ok = ok && plan_build_check_growth(plan, &shown, model, n, why);
+        plan->nodes[n].evicts = shown.nodes[n].evicts;
+    }
+    plan_free(&shown);
+    return ok;
 }
 
 void plan_finish_moves(struct plan *plan, const struct model *model)

@@ -149,8 +149,11 @@ void plan_write_summary(const struct plan *plan, struct buffer *out)
 
 const char *plan_losses(const struct plan *plan)
 {
+    bool evicts = false;
+    for (size_t i = 0; i < plan->node_count; i++)
+        evicts |= plan->nodes[i].evicts;
     return plan->losses[0] != '\0' ? plan->losses
-           : plan->evicts          ? "Keys will be evicted to make room."
+           : evicts                ? "Keys will be evicted to make room."
            : plan->loses_keys      ? "Keys in the repaired slots may be lost."
                                    : "";
 }

@@ -299,7 +299,7 @@ void step_count_begin(struct operation *operation)
     const struct model_node *source = step_node_in_model(operation, operation->move->source);
     record->source_epoch = source != NULL ? source->config_epoch : 0;
     record->target_saves = -1;
-    record->may_evict = plan_accepts_eviction(&operation->plan);
+    record->may_evict = plan_accepts_eviction(&operation->plan, operation->move->target);
     step_count_ask_info(operation, false);
 }
 

@@ -24,7 +24,7 @@ enum {
 bool step_room_is_limited(const struct operation *operation)
 {
     const struct model_node *target = step_node_in_model(operation, operation->move->target);
-    return !plan_accepts_eviction(&operation->plan) && target != NULL &&
+    return !plan_accepts_eviction(&operation->plan, operation->move->target) && target != NULL &&
            capacity_find_room(target, target->figures.memory_max, true) == CAPACITY_EVICTS;
 }
 

@@ -269,3 +269,44 @@ Test(console_confirmation, evictions_are_accepted_only_on_the_nodes_that_were_na
     confirm(terminal, "stopped, because");
     cr_expect_eq(node_info_number(other, "evicted_keys"), 0);
 }
+
+Test(console_confirmation, a_warning_about_one_target_does_not_cover_another, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *source = cluster->nodes[0], *named = cluster->nodes[1], *other = cluster->nodes[2];
+    const char *drain = scratch_printf("rebalance --weight %d=0", node_port(source));
+    cluster_fill(cluster, "key", 300);
+    node_expect(named, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(named, "used_memory") + 500000);
+    node_expect(other, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(other, "used_memory") + 8000000);
+
+    struct terminal *terminal = ask(cluster, drain);
+    cr_assert(terminal_shows(terminal, "evict"), "%s", terminal_screen(terminal));
+    node_expect(source, "5000001", "SETRANGE b 5000000 x"); /* slot 3300 */
+    confirm(terminal, "and evict more keys");
+
+    terminal = ask(cluster, drain);
+    node_expect(source, "10000001", "SETRANGE {06S} 10000000 x"); /* slot 0 */
+    confirm(terminal, scratch_printf("%d will receive", node_port(other)));
+    cr_expect_eq(node_info_number(other, "evicted_keys"), 0);
+}
+
+Test(
+    console_confirmation, a_slot_that_cannot_be_measured_may_have_all_data_of_its_source, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    cluster_fill(cluster, "key", 300);
+    node_expect(source, "OK", "ACL SETUSER default -memory");
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 8000000);
+    const char *move = scratch_printf("reshard --to %d --range 0", node_port(target));
+    struct terminal *terminal = ask(cluster, move);
+    node_expect(source, "10000001", "SETRANGE {06S} 10000000 x");
+    confirm(terminal, "this was not run");
+    cr_expect(slotctl("-p %d --yes %s", node_port(source), move) == 1 &&
+                  slotctl_printed("will receive up to"),
+        "%s", slotctl_output);
+    cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
+}

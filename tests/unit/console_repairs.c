@@ -961,12 +961,13 @@ Test(console_repairs, a_new_estimate_replaces_the_note_about_evictions)
     model->nodes[fake_cluster_find(model, 7001)]->figures.dataset *= 2;
     plan_update_figures(&plan, model);
     const char *note = strstr(plan.notes, "may evict");
-    cr_assert(note != NULL && plan.evicts, "%s", plan.notes);
+    cr_assert(note != NULL && plan_losses(&plan)[0] != '\0', "%s", plan.notes);
     cr_expect_null(strstr(note + 1, "may evict"), "%s", plan.notes);
     plan_note(&plan, "a later note");
     model->nodes[fake_cluster_find(model, 7003)]->figures.memory_max = 0;
     plan_update_figures(&plan, model);
-    cr_expect(strstr(plan.notes, "may evict") == NULL && !plan.evicts, "%s", plan.notes);
+    cr_expect(
+        strstr(plan.notes, "may evict") == NULL && plan_losses(&plan)[0] == '\0', "%s", plan.notes);
     cr_expect_not_null(strstr(plan.notes, "a later note\n"), "%s", plan.notes);
     plan.nodes[0].id = node_id_random();
     cr_expect_not(plan_update_figures(&plan, model), "its target has left the cluster");
