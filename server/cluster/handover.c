@@ -1,8 +1,8 @@
 /* The target decides: it takes the slots, or it doesn't. The source can't see which, and must not
  * accept a write to them until it knows. It learns the result in one of three ways:
  *
- *   - It hears the target's claim. If its own epoch is newer, because it has imported other slots
- *     meanwhile, the target takes a still newer one (ownership.c).
+ *   - It hears the target's claim. It accepts that even if its own epoch is newer, because it has
+ *     imported other slots meanwhile (ownership.c).
  *   - The target answers a PING that was sent after its deadline for taking the slots, and does not
  *     claim them.
  *   - The target has failed. If any node has heard its claim, the source is told within a node
@@ -79,6 +79,14 @@ static bool handover_is_owner(
     return true;
 }
 
+static void handover_set_granted(
+    struct cluster *cluster, const struct slot_set *slots, struct cluster_node *target)
+{
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
+        for (unsigned slot = first; slot <= last; slot++)
+            cluster->slots.granted_to[slot] = target;
+}
+
 bool handover_grant(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t now, struct error *error)
 {
@@ -90,6 +98,9 @@ bool handover_grant(struct cluster *cluster, const struct node_id *target,
         return error_set(error, "Slots are no longer owned by myself");
     if (node == NULL || !node_is_primary(node) || node_is_failed(node))
         return error_set(error, "Target node has failed or is no longer a primary");
+    /* A node that hasn't released a slot yet may still claim it with a new epoch. */
+    handover_set_granted(cluster, slots, slot_set_overlaps(&node->taken, slots) ? NULL : node);
+    node->epoch_at_grant = node->config_epoch;
     slot_set_subtract(&node->taken, slots); /* its next claim is a new one */
     node->migrated_time = now;
     return true;
@@ -219,6 +230,7 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
     if (now <= over || !handover_is_declined(cluster, node, over) || !lease_is_held(cluster) ||
         !handover_skip_epochs(cluster, over) || !epoch_prepare(cluster, cluster->skipped_epoch))
         return HANDOVER_UNKNOWN;
+    handover_set_granted(cluster, slots, NULL);
     epoch_take_prepared(cluster);
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);

@@ -62,6 +62,7 @@ struct cluster_node {
     unsigned slot_count;
     unsigned migrating_count; /* slots that are migrating to it from this node's shard */
     int64_t migrated_time;    /* when a slot was last given or granted to it; 0: never */
+    uint64_t epoch_at_grant;  /* its config epoch when slots were last granted to it */
     struct slot_set taken;    /* that this node has imported from it, and that it may still claim */
     int64_t taken_time;       /* when the last of them was imported */
     uint64_t taken_until;     /* its claims to them don't count below this epoch: see handover.c */

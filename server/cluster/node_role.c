@@ -39,8 +39,10 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
         myself->flags &= ~(unsigned)(NODE_PRIMARY | NODE_MIGRATE_TO);
         myself->flags |= NODE_REPLICA;
     }
-    if (myself->primary != primary)
-        ownership_end_all_moves(cluster); /* the new primary will report its own */
+    if (myself->primary != primary) { /* the new primary will report its own */
+        ownership_end_all_moves(cluster);
+        cluster->slots.primary_claims = (struct slot_set){ 0 };
+    }
     node_set_primary(myself, primary);
     bool is_other = node_role_leads_other_shard(cluster, primary);
     if (is_other)
@@ -143,6 +145,17 @@ struct cluster_node *node_role_find_successor(const struct cluster *cluster)
     if (best == NULL || node_role_awaits_shard(cluster, best))
         return NULL;
     return best->has_taken_slots || !awaits_taker ? best : NULL;
+}
+
+bool node_role_may_have_successor(const struct cluster *cluster, const struct cluster_node *except)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node != except && node->has_taken_slots && node_votes(node) &&
+            node_role_awaits_shard(cluster, node))
+            return true;
+    }
+    return false;
 }
 
 bool node_role_awaits_successor(const struct cluster *cluster)

@@ -29,6 +29,8 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
 /* The primary that has replaced that of this node's shard. NULL: there is none, or it is not known
  * yet which of several it is. */
 struct cluster_node *node_role_find_successor(const struct cluster *cluster);
+/* Whether a node other than `except` has taken slots of this shard, and its shard ID is awaited. */
+bool node_role_may_have_successor(const struct cluster *cluster, const struct cluster_node *except);
 /* Whether this is a replica whose primary has lost its slots to a node that it will probably follow
  * once it knows that node's shard ID, or has given up waiting for it. */
 bool node_role_awaits_successor(const struct cluster *cluster);

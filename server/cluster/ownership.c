@@ -14,6 +14,9 @@
  *     the new owner, until it hears of that. The new owner knows better: it has just imported the
  *     slot from that node. It keeps the slot, and takes a newer epoch itself, so that all others
  *     agree. After the node timeout this ends: then the other may have been elected in its place.
+ *     The new owner may die before that. So the source yields to the target of a finished move,
+ *     whatever their epochs. And when a node releases a slot, a replica gives that slot to its own
+ *     primary if the primary has claimed it.
  *   - A claim never deletes keys, because nothing shows that the new owner has them: a replica may
  *     have been behind, and a tool may have assigned the slot while this node was away. They are
  *     kept, and the slot is importing, so that they can be moved to the owner. If a script holds
@@ -61,6 +64,8 @@ void ownership_clear(struct cluster *cluster, unsigned slot)
         return;
     slots->owner[slot] = NULL;
     ownership_count_change(slots, slot);
+    if (owner == cluster->myself)
+        slots->granted_to[slot] = NULL;
     slots->assigned--;
     slot_set_remove(&owner->slots, slot);
     owner->slot_count--;
@@ -182,6 +187,8 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node)
             ownership_set_migrating(cluster, slot, NULL);
         if (cluster->slots.importing_from[slot] == node)
             ownership_set_importing(cluster, slot, NULL);
+        if (cluster->slots.granted_to[slot] == node)
+            cluster->slots.granted_to[slot] = NULL;
     }
     ownership_clear_all_of(cluster, node);
 }
@@ -226,6 +233,20 @@ static bool ownership_was_away(const struct cluster *cluster)
     return ownership_may_have_old_keys(cluster) || lease_was_interrupted(cluster);
 }
 
+/* Whether this node has handed all keys of its slot to the claimer. An atomic migration ends with a
+ * new epoch of the target, so a claim without one is from before the migration. A target that has
+ * failed may have restarted. It then no longer defends the slot, and may just be giving it up. */
+static bool ownership_is_handed_over(const struct cluster *cluster,
+    const struct cluster_node *claimer, uint64_t epoch, unsigned slot)
+{
+    if (claimer->is_down || node_has(claimer, NODE_PFAIL | NODE_FAIL))
+        return false;
+    if (cluster->slots.granted_to[slot] == claimer)
+        return epoch > claimer->epoch_at_grant && claimer->fail_time < claimer->migrated_time;
+    return cluster->slots.migrating_to[slot] == claimer &&
+           cluster->host.count_keys(cluster->host.context, slot) == 0;
+}
+
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,
     uint64_t epoch, unsigned slot, struct losses *losses)
 {
@@ -237,9 +258,15 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
         return;
     }
     if (owner != NULL && owner->config_epoch >= epoch && !slot_set_has(&slots->unclaimed, slot)) {
-        if (owner == myself)
+        if (owner != myself)
+            return;
+        if (!ownership_is_handed_over(cluster, claimer, epoch, slot)) {
             claimer->disputed_time = cluster->now;
-        return;
+            return;
+        }
+        cluster_changed_synced(
+            cluster); /* its epoch would win the slot back after a power failure */
+        outgoing_pong_to_all_soon(cluster); /* they have believed this node's newer claim */
     }
     /* The claimer's keys are outdated, because clients have been writing here since the failover.
      * If the slot can't be taken now, the claimer's next message repeats the claim. */
@@ -276,7 +303,7 @@ static struct cluster_node *ownership_choose_primary(
     struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
 {
     struct cluster_node *successor = node_role_find_successor(cluster);
-    if (successor != NULL || claimer->succeeds)
+    if (successor != NULL || claimer->succeeds || node_role_may_have_successor(cluster, claimer))
         return successor;
     if (!ownership_may_leave_shard(cluster))
         return NULL;
@@ -427,6 +454,19 @@ static bool ownership_replaces_my_shard(
            slot_set_is_subset(&primary->slots, claimed);
 }
 
+/* The owner no longer claims the slot. This node's primary may not live to repeat its own claim. */
+static void ownership_unclaim(struct cluster *cluster, unsigned slot)
+{
+    struct cluster_node *primary = cluster->myself->primary;
+    if (primary != NULL && node_is_primary(primary) && primary != cluster->slots.owner[slot] &&
+        slot_set_has(&cluster->slots.primary_claims, slot)) {
+        ownership_assign(cluster, slot, primary);
+        cluster_changed_saved(cluster);
+    } else {
+        slot_set_add(&cluster->slots.unclaimed, slot);
+    }
+}
+
 void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claimer, uint64_t epoch,
     const struct slot_set *claimed)
 {
@@ -446,12 +486,14 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         else if (slot_set_has(claimed, slot))
             ownership_apply_claim(cluster, claimer, epoch, slot, &losses);
         else if (cluster->slots.owner[slot] == claimer)
-            slot_set_add(&cluster->slots.unclaimed, slot);
+            ownership_unclaim(cluster, slot);
     /* Two nodes that were told to import the same slot from each other both do this until the node
-     * timeout, and each epoch is written to the disk. The claimer's next message is soon enough. */
+     * timeout, and each epoch is written to the disk. */
     if (any_taken && cluster->now - claimer->defended_time >= DEFEND_EVERY) {
         claimer->defended_time = cluster->now;
         ownership_defend(cluster, epoch);
+    } else if (any_taken && epoch > cluster->slots.postponed_epoch) {
+        cluster->slots.postponed_epoch = epoch;
     }
     claimer->has_taken_slots |= losses.lost > 0;
     if (claimer->succeeds && losses.lost > 0 && claimer->succeeded_time == 0)
@@ -631,7 +673,8 @@ static void ownership_drop_empty_departed(struct cluster *cluster)
 void ownership_tick(struct cluster *cluster)
 {
     ownership_drop_empty_departed(cluster);
-    ownership_resume_defense(cluster);
+    ownership_defend(cluster, cluster->slots.postponed_epoch);
+    cluster->slots.postponed_epoch = 0;
     ownership_drop_empty_leftovers(cluster);
     if (slot_set_is_empty(&cluster->slots.uncounted))
         return;

@@ -40,12 +40,16 @@ static bool vote_deny(
     return false;
 }
 
-static bool vote_knows_newer_owner(const struct cluster *cluster, const struct message *message)
+/* A slot that its owner has released doesn't count, as long as the candidate's primary has slots:
+ * that primary may have imported it. */
+static bool vote_knows_newer_owner(const struct cluster *cluster,
+    const struct cluster_node *primary, const struct message *message)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct cluster_node *owner = cluster->slots.owner[slot];
         if (slot_set_has(message->slots, slot) && owner != NULL &&
-            owner->config_epoch > message->config_epoch)
+            owner->config_epoch > message->config_epoch &&
+            !(primary->slot_count > 0 && slot_set_has(&cluster->slots.unclaimed, slot)))
             return true;
     }
     return false;
@@ -78,7 +82,7 @@ static bool vote_is_granted(
     bool had_last_vote = candidate->granted_epoch == primary->voted_epoch;
     if (!again && !had_last_vote && !is_over && vote_is_pending(cluster, primary))
         return vote_deny(cluster, candidate, "already voted for another replica of its primary");
-    if (vote_knows_newer_owner(cluster, message)) {
+    if (vote_knows_newer_owner(cluster, primary, message)) {
         /* It may only have missed the last epoch of its primary: after an UPDATE it can ask
          * again. */
         ownership_correct_sender(

@@ -475,3 +475,80 @@ Test(handover, import_with_an_unsaved_claim_ends_once_its_shard_answers)
     }
     sim_free(sim);
 }
+
+/* ---- A target that dies while the source claims its slot with a newer epoch ---- */
+
+/* Gives node 0 an epoch above the next one of node 1, which doesn't hear of it. */
+static void outrank_target(struct sim *sim)
+{
+    for (unsigned node = 0; node < sim_options(sim)->nodes; node++)
+        sim_cut(sim, node, 1, node != 1);
+    sim_cluster(sim, 0)->current_epoch += 10;
+    sim_cluster(sim, 0)->pong_to_all = true;
+    cr_assert(cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){ 0 }));
+    sim_apply_effects(sim, 0);
+    sim_run(sim, STEP);
+}
+
+static void expect_successor_to_own(struct sim *sim, unsigned slot)
+{
+    unsigned successor = 1 + sim_options(sim)->primaries;
+    sim_run(sim, STEP);
+    sim_kill(sim, 1);
+    sim_heal(sim);
+    cr_assert(sim_run_until(sim, owns_slots, &successor, 3 * TIMEOUT));
+    sim_run(sim, TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 0)->slots.owner[slot], sim_node_seen_by(sim, 0, successor));
+    sim_free(sim);
+}
+
+Test(handover, outranked_claim_of_an_atomic_import_survives_the_target)
+{
+    for (unsigned primaries = 3; primaries <= 9; primaries += 6) {
+        struct sim *sim = create_cluster(primaries);
+        struct move move;
+        move_begin(sim, &move, 0, 1);
+        outrank_target(sim);
+        cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
+        expect_successor_to_own(sim, move.slot);
+    }
+}
+
+Test(handover, outranked_claim_after_setslot_survives_the_target)
+{
+    for (unsigned primaries = 3; primaries <= 9; primaries += 6) {
+        struct sim *sim = create_cluster(primaries);
+        cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+        cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 1, NULL));
+        sim_set_keys(sim, 0, 5, false);
+        sim_run(sim, STEP);
+        outrank_target(sim);
+        cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_NODE, 1, NULL));
+        expect_successor_to_own(sim, 5);
+    }
+}
+
+/* The new owner of the slot may be the last to be heard, before the successor's shard ID is known. */
+Test(handover, empty_former_primary_follows_its_successor_after_a_slot_has_left)
+{
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct sim *sim = sim_create_formed(NODES, PRIMARIES, seed);
+        struct slot_set slots = { 0 };
+        unsigned successor = PRIMARIES;
+        sim_kill(sim, 0);
+        sim_lose_data(sim, 0);
+        cr_assert(sim_run_until(sim, owns_slots, &successor, SIM_TIMEOUT));
+        sim_run(sim, STEP * 10);
+        slot_set_add(&slots, 5);
+        cr_assert_eq(handover_take(sim_cluster(sim, 1), cluster_my_id(sim_cluster(sim, successor)),
+                         &slots, 0, sim_now(sim), NULL),
+            HANDOVER_TAKEN);
+        sim_apply_effects(sim, 1);
+        sim_run(sim, STEP * 10);
+        sim_start(sim, 0);
+        sim_run(sim, TIMEOUT);
+        cr_expect_eq(sim_cluster(sim, 0)->myself->primary, sim_node_seen_by(sim, 0, successor),
+            "seed %" PRIu64, seed);
+        sim_free(sim);
+    }
+}
