@@ -23,7 +23,17 @@ enum majority_candidates {
     MAJORITY_LOADED, /* they aren't loading either */
 };
 
-/* The best replica that may stand for election, if its primary is down and that election could
+/* Whether a replica may be elected although a better one stands, too. Offsets decide the order, but
+ * only slotd keeps to it after elections have failed for lack of votes. */
+static bool majority_may_overtake(
+    const struct model *model, const struct model_node *replica, const struct model_node *best)
+{
+    return replica->figures.offset >= best->figures.offset ||
+           (majority_is_lost(model) &&
+               !(model_node_is_slotd(replica) && model_node_is_slotd(best)));
+}
+
+/* A replica that may be elected in place of this primary, if that is down and the election could
  * lose keys; otherwise MODEL_NOBODY. */
 static int majority_find_outdated(
     const struct model *model, int primary, enum majority_candidates candidates)
@@ -33,12 +43,17 @@ static int majority_find_outdated(
     if (node->slot_count == 0 || node->health <= MODEL_HIDDEN)
         return MODEL_NOBODY;
     unsigned count = model_shard_replicas(model, node->shard, replicas);
+    const struct model_node *best = NULL;
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *replica = model->nodes[replicas[r]];
-        if (takeover_may_stand(replica) &&
-            (candidates < MAJORITY_FRESH || takeover_will_stand(model, replica)) &&
-            (candidates < MAJORITY_LOADED || !model_node_is_loading(replica)))
-            return majority_loses_keys(model, primary, replicas[r]) ? replicas[r] : MODEL_NOBODY;
+        if (!takeover_may_stand(replica) ||
+            (candidates >= MAJORITY_FRESH && !takeover_will_stand(model, replica)) ||
+            (candidates >= MAJORITY_LOADED && model_node_is_loading(replica)))
+            continue;
+        best = best != NULL ? best : replica;
+        if (majority_may_overtake(model, replica, best) &&
+            majority_loses_keys(model, primary, replicas[r]))
+            return replicas[r];
     }
     return MODEL_NOBODY;
 }

@@ -1,6 +1,7 @@
 /* The order in which the console recovers several shards: restoring the majority must not let an
  * outdated replica be elected. No node runs. */
 #include "console/model/build.h"
+#include "console/model/majority.h"
 #include "console/model/recovery_backup.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
@@ -189,6 +190,21 @@ Test(
     model->nodes[0]->figures_at = 0;
     findings_update(model, model->merged_at, model->merged_wall);
     cr_expect_null(strstr(advice_for(7001), "may have more"), "%s", advice_for(7001));
+}
+
+Test(console_recovery_order, a_better_sibling_does_not_rule_out_the_election_of_a_small_replica)
+{
+    static const char copy[] = "master_link_status:down\r\nmaster_link_down_since_seconds:20\r\n"
+                               "db0:keys=5461,expires=0\r\nused_memory:9000000\r\nmaxmemory_policy:"
+                               "allkeys-lru\r\nmaxmemory:%d\r\n";
+    fake_cluster_say(model, 7004, scratch_printf(copy, 0));
+    for (int port = 7001; port <= 7002; port++)
+        fake_cluster_silence(model, port);
+    for (int limit = 0; limit <= 5000000; limit += 5000000) {
+        fake_cluster_say(model, 7005, scratch_printf(copy, limit));
+        fake_cluster_update(model);
+        cr_expect_eq(majority_find_risk(model).count, limit > 0);
+    }
 }
 
 /* 7001 has come back as 7009, without its nodes.conf. */
