@@ -474,12 +474,21 @@ static bool lost_keys_was_behind(
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }
 
+/* Whether a successor has evicted most of the keys, as one with a lower maxmemory does. */
+static bool lost_keys_has_evicted(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
+{
+    return (seen != &node->last_seen || seen->is_replica) &&
+           lost_keys_has_shrunk(model, seen, node, FEW) && 2 * node->figures.evicted >= seen->keys;
+}
+
 /* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of
  * offsets, that takes most of the keys. */
 static bool lost_keys_are_missing(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    if (lost_keys_was_behind(model, seen, node))
+    if (lost_keys_was_behind(model, seen, node) ||
+        (lost_keys_has_evicted(model, seen, node) && !lost_keys_was_flushed(model)))
         return true;
     return lost_keys_has_shrunk(
                model, seen, node, lost_keys_count_left(model, seen, node) == 0 ? 0 : FEW) &&
@@ -706,6 +715,10 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
+    else if (!restarted && lost_keys_has_evicted(model, seen, node))
+        text_print(text.text, sizeof text.text,
+            "took over, and has evicted %s to stay below its maxmemory",
+            format_keys(&keys, node->figures.evicted));
     else if (!restarted && uptime > unseen && lost_keys_has_started_over(model, seen, node))
         text_print(text.text, sizeof text.text,
             "took over from a primary that had been restarted without them");

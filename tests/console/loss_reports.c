@@ -742,6 +742,20 @@ Test(loss_reports, a_former_primary_keeps_the_keys_that_its_successor_has_evicte
         slotctl("-p %d --yes remove %d", port, node_port(primary)), 1, "%s", slotctl_output);
 }
 
+Test(loss_reports, keys_that_a_small_successor_has_evicted_are_reported, CASE_TEST)
+{
+    cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 1000");
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, strcmp(node_text(replica, "DBSIZE"), "0") == 0);
+    expect_found(port, "keys-lost", "problem", "took over, and has evicted");
+}
+
 Test(loss_reports, an_open_dialog_says_that_its_advice_is_outdated, CASE_TEST)
 {
     cluster = cluster_start(2, 0, "%s", "");
