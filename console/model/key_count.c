@@ -36,6 +36,7 @@ enum {
 /* The keys of one slot whose sizes are being measured. */
 struct key_sample {
     unsigned waiting, part_count;
+    bool has_failed; /* otherwise a key that wasn't measured has been deleted or has expired */
     struct key_sample_part {
         unsigned database, measured;
         int64_t bytes;  /* of the measured keys */
@@ -140,6 +141,8 @@ static void key_count_answered(void *context, struct client_answer *answer)
     if (counting->next != NULL)
         counting->next->previous = counting->previous;
     count->waiting--;
+    if (counting->sample != NULL && answer->error != NULL)
+        counting->sample->has_failed = true;
     counting->take(counting, answer->error == NULL ? answer->reply : NULL);
     key_count_free_request(counting);
     event_active(count->next, EV_TIMEOUT, 0);
@@ -211,9 +214,9 @@ static void key_count_end_sample(const struct counting *counting)
         weight += (double)part->weight;
         measured += part->measured;
     }
-    if (measured == 0 || keys < 0)
+    if ((measured == 0 && sample->has_failed) || keys < 0)
         return;
-    model->slot_bytes[counting->slot] = (int64_t)(bytes / weight * (double)keys);
+    model->slot_bytes[counting->slot] = measured > 0 ? (int64_t)(bytes / weight * (double)keys) : 0;
     slot_set_remove(&model->slots_unmeasured, counting->slot);
     if (keys > measured)
         slot_set_add(&model->slots_sampled, counting->slot);
@@ -247,6 +250,8 @@ static void key_count_take_names(struct counting *counting, const redisReply *re
         if (reply_text(reply->element[i], &argv[2]) && key_count_can_ask(count, node))
             key_count_ask_part(count, node, counting->slot, counting->sample, counting->part,
                 key_count_take_usage, argv, 3);
+        else
+            counting->sample->has_failed = true;
     }
     key_count_end_sample(counting);
 }

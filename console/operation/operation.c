@@ -4,6 +4,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
+#include "console/model/capacity.h"
 #include "console/model/key_count.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
@@ -84,14 +85,15 @@ static void operation_take_figures(struct operation *operation)
         memcpy(operation->planned_keys, model->slot_keys, sizeof model->slot_keys);
 }
 
-/* Whether a target with a maxmemory would be judged by sizes from before the confirmation. */
+/* Whether a target that can evict keys would be judged by sizes from before the confirmation. */
 static bool operation_has_old_sizes(const struct operation *operation)
 {
     const struct model *model = operation->options.model;
     for (struct plan_build_move move = { 0 };
          plan_build_next_move(&operation->plan, model, &move);) {
-        if (move.to == MODEL_NOBODY || model->nodes[move.to]->figures.memory_max <= 0 ||
-            move.step->left_behind)
+        const struct model_node *target = model->nodes[move.to];
+        if (move.step->left_behind ||
+            capacity_find_room(target, target->figures.memory_max, true) != CAPACITY_EVICTS)
             continue;
         bool is_measurable = !model->nodes[move.from]->refuses_samples;
         for (unsigned s = 0; s < SLOT_COUNT; s++)

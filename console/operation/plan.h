@@ -46,10 +46,10 @@ struct plan_node {
     bool lacks_aof;             /* so it may lose keys in a restart */
     bool is_barred;             /* PLAN_BAR_ELECTION is in effect */
     bool has_saved;             /* a snapshot has all keys that the plan moves to it */
-    bool evicts;                /* the notes say that it evicts keys; see plan_would_evict */
     bool keeps_unclaimed_slots; /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
+    int64_t evicted_bytes; /* that the notes warn of, see plan_would_evict; 0: none */
     unsigned slots_before, slots_after;
     unsigned first_slot, last_slot;              /* that it owns before, if it has any */
     int64_t load_before, load_after;             /* of a rebalance by keys or bytes: how many */
@@ -290,10 +290,10 @@ bool plan_step_would_evict(const struct plan *plan, const struct plan_step *step
  * confirming a plan that names the node. */
 static inline bool plan_accepts_eviction(const struct plan *plan, int node)
 {
-    return plan->nodes[node].evicts || plan->eviction == PLAN_EVICTION_ACCEPTED;
+    return plan->nodes[node].evicted_bytes > 0 || plan->eviction == PLAN_EVICTION_ACCEPTED;
 }
 /* Like plan_update_figures, for a plan that has been confirmed. Fails with the reason if a node
- * that the plan didn't name would now evict keys, or if one that it named would receive far more. */
+ * that the plan didn't name would now evict keys, or if one that it named would evict far more. */
 bool plan_remeasure(struct plan *plan, const struct model *model, struct error *why);
 /* Appends advice to the `why` of plan_would_evict: how to avoid or accept a repair's evictions. */
 void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);

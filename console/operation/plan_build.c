@@ -441,6 +441,16 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
         plan_build_find_arrival(plan, model, target, only, model->nodes[index]), why);
 }
 
+/* By how many bytes the keys exceed the room of a target, which must be in the model. */
+static int64_t plan_build_count_excess(
+    const struct plan *plan, const struct model *model, int target)
+{
+    const struct model_node *node = model->nodes[model_find_id(model, &plan->nodes[target].id)];
+    struct capacity_arrival arrival = plan_build_find_arrival(plan, model, target, NULL, node);
+    return finding_counted_memory(node) + arrival.bytes + arrival.reserve -
+           node->figures.memory_max;
+}
+
 /* A replica ignores its maxmemory until it is promoted. */
 static void plan_build_note_small_replicas(struct plan *plan, const struct model *model, int target)
 {
@@ -485,7 +495,8 @@ void plan_note_memory(struct plan *plan, const struct model *model)
     plan->memory_notes.start = strlen(plan->notes);
     for (int n = 0; n < (int)plan->node_count; n++) {
         enum capacity_room room = plan_build_find_room(plan, model, n, NULL, &why);
-        plan->nodes[n].evicts = room == CAPACITY_EVICTS;
+        plan->nodes[n].evicted_bytes =
+            room == CAPACITY_EVICTS ? plan_build_count_excess(plan, model, n) : 0;
         if (room != CAPACITY_HAS_ROOM)
             plan_note(plan, "%s", why.text);
         else if (plan_build_is_full_source(plan, model, n))
@@ -526,22 +537,17 @@ bool plan_update_figures(struct plan *plan, const struct model *model)
     return true;
 }
 
-/* `shown` is the same plan with the figures that the user has seen. */
-static bool plan_build_check_growth(const struct plan *plan, const struct plan *shown,
-    const struct model *model, int node, struct error *why)
+/* shown: the evicted_bytes of the node when the plan was confirmed. */
+static bool plan_build_check_growth(
+    const struct plan *plan, const struct model *model, int node, int64_t shown, struct error *why)
 {
     enum { TOLERATED_BYTES = 1024 * 1024 };
-    if (!plan->nodes[node].evicts)
+    if (plan->nodes[node].evicted_bytes <= (shown > 0 ? 2 * shown + TOLERATED_BYTES : 0))
         return true;
-    if (!shown->nodes[node].evicts)
-        return plan_build_find_room(plan, model, node, NULL, why) != CAPACITY_EVICTS;
-    const struct model_node *target = model->nodes[model_find_id(model, &plan->nodes[node].id)];
-    int64_t then = plan_build_find_arrival(shown, model, node, NULL, target).bytes,
-            now = plan_build_find_arrival(plan, model, node, NULL, target).bytes;
-    struct format before, after;
-    return now <= 2 * then + TOLERATED_BYTES ||
-           error_set(why, "%s would now receive about %s instead of %s, and evict more keys",
-               plan->nodes[node].name, format_bytes(&after, now), format_bytes(&before, then));
+    plan_build_find_room(plan, model, node, NULL, why);
+    if (shown > 0)
+        error_prefix(why, "the loss would be far greater than the plan said");
+    return false;
 }
 
 bool plan_remeasure(struct plan *plan, const struct model *model, struct error *why)
@@ -551,8 +557,8 @@ bool plan_remeasure(struct plan *plan, const struct model *model, struct error *
     bool ok = plan_update_figures(plan, model) ||
               error_set(why, "a node in the plan has left the cluster");
     for (int n = 0; n < (int)plan->node_count; n++) {
-        ok = ok && plan_build_check_growth(plan, &shown, model, n, why);
-        plan->nodes[n].evicts = shown.nodes[n].evicts;
+        ok = ok && plan_build_check_growth(plan, model, n, shown.nodes[n].evicted_bytes, why);
+        plan->nodes[n].evicted_bytes = shown.nodes[n].evicted_bytes;
     }
     plan_free(&shown);
     return ok;

@@ -37,7 +37,7 @@ struct plan_step *plan_add_move(
 /* To be called after the last move: estimates the time, and adds the other primaries, which are
  * told the new owners at once instead of learning them by gossip. */
 void plan_finish_moves(struct plan *plan, const struct model *model);
-/* Notes the nodes that have no room for the keys that they receive, and sets their `evicts`.
+/* Notes the nodes that have no room for the keys that they receive, and sets their evicted_bytes.
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);
 

@@ -284,7 +284,7 @@ Test(console_confirmation, a_warning_about_one_target_does_not_cover_another, CA
     struct terminal *terminal = ask(cluster, drain);
     cr_assert(terminal_shows(terminal, "evict"), "%s", terminal_screen(terminal));
     node_expect(source, "5000001", "SETRANGE b 5000000 x"); /* slot 3300 */
-    confirm(terminal, "and evict more keys");
+    confirm(terminal, "far greater than the plan said");
 
     terminal = ask(cluster, drain);
     node_expect(source, "10000001", "SETRANGE {06S} 10000000 x"); /* slot 0 */
@@ -309,4 +309,17 @@ Test(
                   slotctl_printed("will receive up to"),
         "%s", slotctl_output);
     cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
+}
+
+Test(console_confirmation, a_named_target_that_fills_up_further_invalidates_it, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *target = cluster->nodes[1];
+    node_expect(cluster->nodes[0], "10000001", "SETRANGE {06S} 10000000 x");
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + 10000000);
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("reshard --to %d --range 0", node_port(target)));
+    node_expect(target, "7000001", "SETRANGE a 7000000 x");
+    confirm(terminal, "far greater than the plan said");
 }
