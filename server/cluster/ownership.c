@@ -65,7 +65,7 @@ void ownership_clear(struct cluster *cluster, unsigned slot)
     slots->owner[slot] = NULL;
     ownership_count_change(slots, slot);
     if (owner == cluster->myself)
-        slots->granted_to[slot] = NULL;
+        slots->granted_to[slot] = slots->imported_from[slot] = NULL;
     slots->assigned--;
     slot_set_remove(&owner->slots, slot);
     owner->slot_count--;
@@ -189,6 +189,8 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node)
             ownership_set_importing(cluster, slot, NULL);
         if (cluster->slots.granted_to[slot] == node)
             cluster->slots.granted_to[slot] = NULL;
+        if (cluster->slots.imported_from[slot] == node)
+            cluster->slots.imported_from[slot] = NULL;
     }
     ownership_clear_all_of(cluster, node);
 }
@@ -376,9 +378,12 @@ bool ownership_may_end_import(struct cluster *cluster, unsigned slot)
 void ownership_end_import(struct cluster *cluster, unsigned slot)
 {
     uint64_t rival = ownership_epoch_of(cluster, slot);
+    struct cluster_node *source = cluster->slots.importing_from[slot];
     ownership_taken(cluster, cluster->slots.owner[slot], slot);
+    ownership_taken(cluster, source, slot); /* its claim may not have arrived yet */
     ownership_assign(cluster, slot, cluster->myself);
     ownership_set_importing(cluster, slot, NULL);
+    cluster->slots.imported_from[slot] = source;
     if (epoch_must_rise(cluster, rival)) {
         epoch_take_prepared(cluster);
         cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
@@ -393,12 +398,19 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
     successor->taken_until = source->taken_until;
 }
 
+/* If the source had only just received the slot, a message from before its claim looks like a
+ * release. So its claims count only after the node timeout, or if the slot is moving back. */
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
-    return slot_set_has(&source->taken, slot) && cluster->slots.owner[slot] == cluster->myself &&
-           (cluster->now - source->taken_time < cluster->config.node_timeout ||
-               source->config_epoch < source->taken_until);
+    const struct ownership *slots = &cluster->slots;
+    bool is_recent = cluster->now - source->taken_time < cluster->config.node_timeout;
+    if (slots->owner[slot] != cluster->myself)
+        return false;
+    if (slot_set_has(&source->taken, slot))
+        return is_recent || source->config_epoch < source->taken_until;
+    return is_recent && slots->imported_from[slot] == source &&
+           slots->migrating_to[slot] != source && slots->granted_to[slot] != source;
 }
 
 /* Another node has claimed slots that were imported from it with this epoch. Without a lease, this

@@ -179,3 +179,30 @@ Test(crossing_moves, a_slot_may_move_right_after_one_in_the_other_direction)
     cr_expect_eq(sim_cluster(sim, 0)->slots.owner[1], sim_node_seen_by(sim, 0, 1));
     sim_free(sim);
 }
+
+/* Node 2 gets the slot from node 1 before it has heard that node 1 has received it from node 0.
+ * The sources aren't told of the end, because unlike Redis, they would repeat it to the target. */
+Test(crossing_moves, a_slot_may_move_on_before_its_first_move_is_known)
+{
+    for (int tells_all = 0; tells_all <= 1; tells_all++) {
+        struct sim *sim = sim_create_formed(PRIMARIES, PRIMARIES, 1);
+        sim_cut(sim, 0, 2, true);
+        sim_cut(sim, 1, 2, true);
+        sim_run(sim, SIM_TIMEOUT / 2); /* a message without the claim is on its way, too */
+        sim_cluster(sim, 1)->current_epoch += 10;
+        for (unsigned source = 0; source < 2; source++) {
+            struct mover mover = { .source = source, .target = source + 1, .slot = 1 };
+            mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_IMPORTING);
+            mover_set_slot(sim, &mover, mover.source, CLUSTER_SETSLOT_MIGRATING);
+            sim_set_keys(sim, mover.source, 1, false);
+            sim_set_keys(sim, mover.target, 1, true);
+            mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE);
+            if (tells_all && source == 0)
+                mover_set_slot(sim, &mover, 2, CLUSTER_SETSLOT_NODE);
+        }
+        sim_heal(sim);
+        cr_assert(sim_run_until_settled(sim, 2 * SIM_TIMEOUT), "%s", sim_reason(sim));
+        cr_expect(slot_set_has(&sim_cluster(sim, 2)->myself->slots, 1));
+        sim_free(sim);
+    }
+}
