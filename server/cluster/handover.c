@@ -83,8 +83,10 @@ static void handover_set_granted(
     struct cluster *cluster, const struct slot_set *slots, struct cluster_node *target)
 {
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
-        for (unsigned slot = first; slot <= last; slot++)
+        for (unsigned slot = first; slot <= last; slot++) {
             cluster->slots.granted_to[slot] = target;
+            cluster->slots.imported_from[slot] = NULL;
+        }
 }
 
 bool handover_grant(struct cluster *cluster, const struct node_id *target,

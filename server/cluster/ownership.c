@@ -133,8 +133,10 @@ void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct clus
         before->migrating_count--;
         before->migrated_time = cluster->now;
     }
-    if (to != NULL)
+    if (to != NULL) {
         to->migrating_count++;
+        cluster->slots.imported_from[slot] = NULL;
+    }
     ownership_set_move(cluster, &cluster->slots.migrating_to[slot], slot, to);
 }
 
@@ -353,10 +355,14 @@ static bool ownership_follow_after_losses(
 
 void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsigned slot)
 {
-    if (source != NULL && source != cluster->myself) {
-        slot_set_add(&source->taken, slot);
-        source->taken_time = cluster->now;
-    }
+    if (source == NULL || source == cluster->myself)
+        return;
+    bool has_expired = cluster->now - source->taken_time >= cluster->config.node_timeout;
+    for (unsigned earlier = 0; has_expired && earlier < SLOT_COUNT; earlier++)
+        if (cluster->slots.imported_from[earlier] == source)
+            cluster->slots.imported_from[earlier] = NULL;
+    slot_set_add(&source->taken, slot);
+    source->taken_time = cluster->now;
 }
 
 static uint64_t ownership_epoch_of(const struct cluster *cluster, unsigned slot)
@@ -399,7 +405,7 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
 }
 
 /* If the source had only just received the slot, a message from before its claim looks like a
- * release. So its claims count only after the node timeout, or if the slot is moving back. */
+ * release. So its claims count only after the node timeout, or once the slot is leaving again. */
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
@@ -409,8 +415,7 @@ static bool ownership_was_taken_from(
         return false;
     if (slot_set_has(&source->taken, slot))
         return is_recent || source->config_epoch < source->taken_until;
-    return is_recent && slots->imported_from[slot] == source &&
-           slots->migrating_to[slot] != source && slots->granted_to[slot] != source;
+    return is_recent && slots->imported_from[slot] == source;
 }
 
 /* Another node has claimed slots that were imported from it with this epoch. Without a lease, this

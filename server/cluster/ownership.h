@@ -17,8 +17,7 @@ struct ownership {
     uint64_t changes;                                /* counts the changes of these three */
     uint64_t page_changes[SLOT_PAGES];               /* `changes` after the last one in the page */
     struct cluster_node *granted_to[SLOT_COUNT];     /* by an unsettled atomic migration; or NULL */
-    struct cluster_node
-        *imported_from[SLOT_COUNT]; /* of a slot of this node, by SETSLOT; or NULL */
+    struct cluster_node *imported_from[SLOT_COUNT]; /* by SETSLOT, until it leaves again; or NULL */
     struct slot_set primary_claims; /* in the last header of this replica's primary */
     struct slot_set unclaimed;      /* slots that their owner no longer claims in its messages */
     struct slot_set uncounted;      /* slots that may have keys here: see ownership_tick() */

@@ -552,3 +552,45 @@ Test(handover, empty_former_primary_follows_its_successor_after_a_slot_has_left)
         sim_free(sim);
     }
 }
+
+/* Node 0 receives slot 6000 from node 1, which announces no release. */
+static struct sim *import_with_setslot(void)
+{
+    struct sim *sim = create_cluster(PRIMARIES);
+    cr_assert(sim_set_slot(sim, 0, 6000, CLUSTER_SETSLOT_IMPORTING, 1, NULL));
+    cr_assert(sim_set_slot(sim, 1, 6000, CLUSTER_SETSLOT_MIGRATING, 0, NULL));
+    sim_set_keys(sim, 1, 6000, false);
+    cr_assert(sim_set_slot(sim, 0, 6000, CLUSTER_SETSLOT_NODE, 0, NULL));
+    sim_run(sim, STEP);
+    return sim;
+}
+
+Test(handover, a_slot_may_return_atomically_right_after_setslot)
+{
+    struct sim *sim = import_with_setslot();
+    struct slot_set slots = { 0 };
+    slot_set_add(&slots, 6000);
+    cr_assert(handover_grant(
+        sim_cluster(sim, 0), cluster_my_id(sim_cluster(sim, 1)), &slots, sim_now(sim), NULL));
+    cr_assert_eq(take_slot(sim, 6000), HANDOVER_TAKEN);
+    sim_run(sim, STEP);
+    cr_expect_not(slot_set_has(&sim_cluster(sim, 0)->myself->slots, 6000));
+    sim_free(sim);
+}
+
+/* Node 0 doesn't hear that node 2 has had the slot in between. */
+Test(handover, a_slot_may_return_through_a_third_node)
+{
+    struct sim *sim = import_with_setslot();
+    sim_run(sim, 2 * TIMEOUT / 3);
+    cr_assert(sim_set_slot(sim, 0, 6000, CLUSTER_SETSLOT_MIGRATING, 2, NULL));
+    sim_set_keys(sim, 0, 6000, false);
+    sim_cut(sim, 2, 0, true);
+    for (unsigned source = 0, target = 2; source != 1; source = target--) {
+        cr_assert(sim_set_slot(sim, target, 6000, CLUSTER_SETSLOT_IMPORTING, source, NULL));
+        cr_assert(sim_set_slot(sim, target, 6000, CLUSTER_SETSLOT_NODE, target, NULL));
+        sim_run(sim, STEP);
+    }
+    cr_expect_eq(sim_cluster(sim, 0)->slots.owner[6000], sim_node_seen_by(sim, 0, 1));
+    sim_free(sim);
+}
