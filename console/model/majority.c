@@ -25,11 +25,11 @@ enum majority_candidates {
 
 /* Whether a replica may be elected although a better one stands, too. Offsets decide the order, but
  * only slotd keeps to it after elections have failed for lack of votes. */
-static bool majority_may_overtake(
-    const struct model *model, const struct model_node *replica, const struct model_node *best)
+static bool majority_may_overtake(const struct model *model, const struct model_node *primary,
+    const struct model_node *replica, const struct model_node *best)
 {
     return replica->figures.offset >= best->figures.offset ||
-           (majority_is_lost(model) &&
+           (takeover_count_missing_votes(model, primary) > 0 &&
                !(model_node_is_slotd(replica) && model_node_is_slotd(best)));
 }
 
@@ -51,7 +51,7 @@ static int majority_find_outdated(
             (candidates >= MAJORITY_LOADED && model_node_is_loading(replica)))
             continue;
         best = best != NULL ? best : replica;
-        if (majority_may_overtake(model, replica, best) &&
+        if (majority_may_overtake(model, node, replica, best) &&
             majority_loses_keys(model, primary, replicas[r]))
             return replicas[r];
     }
