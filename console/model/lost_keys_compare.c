@@ -474,12 +474,26 @@ static bool lost_keys_was_behind(
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }
 
+static bool lost_keys_has_taken_over(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen != &node->last_seen || seen->is_replica;
+}
+
+/* How many keys the node has evicted since it was last seen. */
+static int64_t lost_keys_count_evicted(const struct model_node *node)
+{
+    bool is_same = strcmp(node->last_seen.run_id, node->run_id) == 0;
+    return node->figures.evicted - (is_same ? node->last_seen.evicted : 0);
+}
+
 /* Whether a successor has evicted most of the keys, as one with a lower maxmemory does. */
 static bool lost_keys_has_evicted(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    return (seen != &node->last_seen || seen->is_replica) &&
-           lost_keys_has_shrunk(model, seen, node, FEW) && 2 * node->figures.evicted >= seen->keys;
+    return lost_keys_has_taken_over(seen, node) && node->figures.memory_max > 0 &&
+           lost_keys_has_shrunk(model, seen, node, FEW) &&
+           2 * lost_keys_count_evicted(node) >= seen->keys;
 }
 
 /* Whether the primary lacks keys that clients aren't known to have deleted. Without the evidence of
@@ -611,6 +625,10 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     const struct model_last_seen *seen = sets->seen[set];
     struct lost_keys_fate fate = { LOST_KEYS_LOST, seen, seen->keys, 0,
         lost_keys_find_holder(model, sets, set, node) };
+    /* Redis and Valkey evict keys gradually. */
+    if (lost_keys_has_taken_over(seen, node) && setting_evicts_any_key(&node->settings) &&
+        capacity_to_evict(node) > node->figures.memory_max / FEW_OF)
+        return (struct lost_keys_fate){ LOST_KEYS_UNDECIDED };
     bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
                            (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
                                (node->figures.uptime - 1) * 1000 <= lost_keys_age(model, seen)) &&
@@ -718,7 +736,7 @@ static struct finding_text lost_keys_describe_cause(
     else if (!restarted && lost_keys_has_evicted(model, seen, node))
         text_print(text.text, sizeof text.text,
             "took over, and has evicted %s to stay below its maxmemory",
-            format_keys(&keys, node->figures.evicted));
+            format_keys(&keys, lost_keys_count_evicted(node)));
     else if (!restarted && uptime > unseen && lost_keys_has_started_over(model, seen, node))
         text_print(text.text, sizeof text.text,
             "took over from a primary that had been restarted without them");

@@ -46,6 +46,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .average_ttl = json_integer_value(json_object_get(json, "average_ttl")),
         .unsaved_changes = json_integer_value(json_object_get(json, "unsaved_changes")),
         .saved_at = json_integer_value(json_object_get(json, "saved_at")),
+        .evicted = json_integer_value(json_object_get(json, "evicted")),
         .highest_database = (unsigned)json_integer_value(json_object_get(json, "highest_database")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
@@ -130,7 +131,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i,s:s}",
+                         "s:i,s:I,s:i,s:s,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -142,7 +143,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    last_seen_has_surplus(model, node), "is_split", now.is_split, "is_refilled",
                    now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
                    (json_int_t)figures->saved_at, "highest_database",
-                   (int)capacity_highest_database(node), "origin", figures->origin)) == 0;
+                   (int)capacity_highest_database(node), "origin", figures->origin, "evicted",
+                   (json_int_t)figures->evicted)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
