@@ -39,10 +39,8 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
         myself->flags &= ~(unsigned)(NODE_PRIMARY | NODE_MIGRATE_TO);
         myself->flags |= NODE_REPLICA;
     }
-    if (myself->primary != primary) { /* the new primary will report its own */
-        ownership_end_all_moves(cluster);
-        cluster->slots.primary_claims = (struct slot_set){ 0 };
-    }
+    if (myself->primary != primary)
+        ownership_end_all_moves(cluster); /* the new primary will report its own */
     node_set_primary(myself, primary);
     bool is_other = node_role_leads_other_shard(cluster, primary);
     if (is_other)

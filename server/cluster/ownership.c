@@ -16,7 +16,7 @@
  *     agree. After the node timeout this ends: then the other may have been elected in its place.
  *     The new owner may die before that. So the source yields to the target of a finished move,
  *     whatever their epochs. And when a node releases a slot, a replica gives that slot to its own
- *     primary if the primary has claimed it.
+ *     primary if the primary has just claimed it.
  *   - A claim never deletes keys, because nothing shows that the new owner has them: a replica may
  *     have been behind, and a tool may have assigned the slot while this node was away. They are
  *     kept, and the slot is importing, so that they can be moved to the owner. If a script holds
@@ -40,7 +40,10 @@
 #include "server/cluster/handover.h"
 #include "server/cluster/outgoing.h"
 
-enum { DEFEND_EVERY = 100 }; /* ms */
+enum {
+    DEFEND_EVERY = 100, /* ms */
+    CROSSING_MS = 500,  /* for this long, a message may be from before the end of an import */
+};
 
 static bool ownership_any_primary_has_replicas(const struct cluster *cluster)
 {
@@ -176,6 +179,7 @@ void ownership_close_empty_leftovers(struct cluster *cluster)
 void ownership_end_all_moves(struct cluster *cluster)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        cluster->slots.imported_from[slot] = NULL;
         ownership_set_leftover(cluster, slot, false);
         ownership_set_migrating(cluster, slot, NULL);
         ownership_set_importing(cluster, slot, NULL);
@@ -237,6 +241,20 @@ static bool ownership_was_away(const struct cluster *cluster)
     return ownership_may_have_old_keys(cluster) || lease_was_interrupted(cluster);
 }
 
+static void ownership_note_import(
+    struct cluster *cluster, unsigned slot, struct cluster_node *source)
+{
+    cluster->slots.imported_from[slot] = source;
+    cluster->slots.imported_time[slot] = cluster->now;
+}
+
+static bool ownership_has_just_arrived(
+    const struct cluster *cluster, unsigned slot, const struct cluster_node *source)
+{
+    return cluster->slots.imported_from[slot] == source &&
+           cluster->now - cluster->slots.imported_time[slot] < CROSSING_MS;
+}
+
 /* Whether this node has handed all keys of its slot to the claimer. An atomic migration ends with a
  * new epoch of the target, so a claim without one is from before the migration. A target that has
  * failed may have restarted. It then no longer defends the slot, and may just be giving it up. */
@@ -261,6 +279,8 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
         slot_set_remove(&slots->unclaimed, slot);
         return;
     }
+    if (claimer == myself->primary)
+        ownership_note_import(cluster, slot, owner);
     if (owner != NULL && owner->config_epoch >= epoch && !slot_set_has(&slots->unclaimed, slot)) {
         if (owner != myself)
             return;
@@ -355,14 +375,10 @@ static bool ownership_follow_after_losses(
 
 void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsigned slot)
 {
-    if (source == NULL || source == cluster->myself)
-        return;
-    bool has_expired = cluster->now - source->taken_time >= cluster->config.node_timeout;
-    for (unsigned earlier = 0; has_expired && earlier < SLOT_COUNT; earlier++)
-        if (cluster->slots.imported_from[earlier] == source)
-            cluster->slots.imported_from[earlier] = NULL;
-    slot_set_add(&source->taken, slot);
-    source->taken_time = cluster->now;
+    if (source != NULL && source != cluster->myself) {
+        slot_set_add(&source->taken, slot);
+        source->taken_time = cluster->now;
+    }
 }
 
 static uint64_t ownership_epoch_of(const struct cluster *cluster, unsigned slot)
@@ -389,7 +405,7 @@ void ownership_end_import(struct cluster *cluster, unsigned slot)
     ownership_taken(cluster, source, slot); /* its claim may not have arrived yet */
     ownership_assign(cluster, slot, cluster->myself);
     ownership_set_importing(cluster, slot, NULL);
-    cluster->slots.imported_from[slot] = source;
+    ownership_note_import(cluster, slot, source);
     if (epoch_must_rise(cluster, rival)) {
         epoch_take_prepared(cluster);
         cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
@@ -405,17 +421,15 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
 }
 
 /* If the source had only just received the slot, a message from before its claim looks like a
- * release. So its claims count only after the node timeout, or once the slot is leaving again. */
+ * release. So for a moment, its claims don't count even after that. */
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
-    const struct ownership *slots = &cluster->slots;
-    bool is_recent = cluster->now - source->taken_time < cluster->config.node_timeout;
-    if (slots->owner[slot] != cluster->myself)
-        return false;
-    if (slot_set_has(&source->taken, slot))
-        return is_recent || source->config_epoch < source->taken_until;
-    return is_recent && slots->imported_from[slot] == source;
+    bool is_unreleased = slot_set_has(&source->taken, slot) &&
+                         (cluster->now - source->taken_time < cluster->config.node_timeout ||
+                             source->config_epoch < source->taken_until);
+    return cluster->slots.owner[slot] == cluster->myself &&
+           (is_unreleased || ownership_has_just_arrived(cluster, slot, source));
 }
 
 /* Another node has claimed slots that were imported from it with this epoch. Without a lease, this
@@ -471,12 +485,13 @@ static bool ownership_replaces_my_shard(
            slot_set_is_subset(&primary->slots, claimed);
 }
 
-/* The owner no longer claims the slot. This node's primary may not live to repeat its own claim. */
+/* The owner no longer claims the slot. If this node's primary has just claimed it, that
+ * claim counts now, because the primary may not live to repeat it. */
 static void ownership_unclaim(struct cluster *cluster, unsigned slot)
 {
     struct cluster_node *primary = cluster->myself->primary;
-    if (primary != NULL && node_is_primary(primary) && primary != cluster->slots.owner[slot] &&
-        slot_set_has(&cluster->slots.primary_claims, slot)) {
+    if (primary != NULL && node_is_primary(primary) &&
+        ownership_has_just_arrived(cluster, slot, cluster->slots.owner[slot])) {
         ownership_assign(cluster, slot, primary);
         cluster_changed_saved(cluster);
     } else {

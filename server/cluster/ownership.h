@@ -17,16 +17,17 @@ struct ownership {
     uint64_t changes;                                /* counts the changes of these three */
     uint64_t page_changes[SLOT_PAGES];               /* `changes` after the last one in the page */
     struct cluster_node *granted_to[SLOT_COUNT];     /* by an unsettled atomic migration; or NULL */
-    struct cluster_node *imported_from[SLOT_COUNT]; /* by SETSLOT, until it leaves again; or NULL */
-    struct slot_set primary_claims; /* in the last header of this replica's primary */
-    struct slot_set unclaimed;      /* slots that their owner no longer claims in its messages */
-    struct slot_set uncounted;      /* slots that may have keys here: see ownership_tick() */
-    struct slot_set leftovers;      /* whose keys here may be outdated: see ownership.c */
-    struct slot_set departed; /* slots that have left this replica's shard, but have keys here */
-    uint64_t rival_epoch;     /* see ownership_resume_defense(); 0: none */
-    uint64_t postponed_epoch; /* a rival_epoch that waits for the next tick; 0: none */
-    unsigned assigned;        /* slots with an owner */
-    unsigned moves;           /* slots that are migrating or importing */
+    /* From whom, and when, this shard's primary has last taken the slot; NULL once it leaves again. */
+    struct cluster_node *imported_from[SLOT_COUNT];
+    int64_t imported_time[SLOT_COUNT];
+    struct slot_set unclaimed; /* slots that their owner no longer claims in its messages */
+    struct slot_set uncounted; /* slots that may have keys here: see ownership_tick() */
+    struct slot_set leftovers; /* whose keys here may be outdated: see ownership.c */
+    struct slot_set departed;  /* slots that have left this replica's shard, but have keys here */
+    uint64_t rival_epoch;      /* see ownership_resume_defense(); 0: none */
+    uint64_t postponed_epoch;  /* a rival_epoch that waits for the next tick; 0: none */
+    unsigned assigned;         /* slots with an owner */
+    unsigned moves;            /* slots that are migrating or importing */
 };
 
 /* Both change nothing if the slot is in that state already. */

@@ -116,8 +116,6 @@ static void receive_update_slots(struct cluster *cluster, const struct incoming 
         return;
     if (owner == sender)
         sender->claimed_epoch = message->config_epoch;
-    if (owner == sender && sender == cluster->myself->primary)
-        cluster->slots.primary_claims = *message->slots;
     ownership_get_claims(cluster, owner, &known);
     if (memcmp(&known, message->slots, sizeof(known)) == 0)
         return;

@@ -594,3 +594,30 @@ Test(handover, a_slot_may_return_through_a_third_node)
     cr_expect_eq(sim_cluster(sim, 0)->slots.owner[6000], sim_node_seen_by(sim, 0, 1));
     sim_free(sim);
 }
+
+Test(handover, a_slot_may_be_taken_back_after_its_release)
+{
+    struct sim *sim = import_with_setslot();
+    sim_run(sim, 2 * TIMEOUT / 3);
+    cr_assert(sim_set_slot(sim, 1, 6000, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+    cr_assert(sim_set_slot(sim, 1, 6000, CLUSTER_SETSLOT_NODE, 1, NULL));
+    sim_run(sim, STEP);
+    cr_expect_not(slot_set_has(&sim_cluster(sim, 0)->myself->slots, 6000));
+    sim_free(sim);
+}
+
+/* The last message of node 0 still claims the slot. */
+Test(handover, a_replica_does_not_return_a_released_slot_to_its_hung_primary)
+{
+    struct sim *sim = create_cluster(PRIMARIES);
+    cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+    sim_pause(sim, 0);
+    cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_NODE, 1, NULL));
+    sim_run(sim, STEP);
+    sim_pause(sim, 2);
+    sim_set_keys(sim, 1, 5, false);
+    cr_assert(sim_set_slot(sim, 1, 5, CLUSTER_SETSLOT_NODE, 2, NULL));
+    sim_run(sim, TIMEOUT);
+    cr_expect_not(slot_set_has(&sim_node_seen_by(sim, PRIMARIES, 0)->slots, 5));
+    sim_free(sim);
+}
