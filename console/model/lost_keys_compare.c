@@ -474,10 +474,11 @@ static bool lost_keys_was_behind(
                lost_keys_count_missed(seen, node) >= MODEL_KEY_BYTES * missing);
 }
 
-static bool lost_keys_has_taken_over(
+/* Whether this process has become the primary since the sighting. */
+static bool lost_keys_is_new_primary(
     const struct model_last_seen *seen, const struct model_node *node)
 {
-    return seen != &node->last_seen || seen->is_replica;
+    return seen->is_replica || strcmp(seen->run_id, node->run_id) != 0;
 }
 
 /* How many keys the node has evicted since it was last seen. */
@@ -487,11 +488,13 @@ static int64_t lost_keys_count_evicted(const struct model_node *node)
     return node->figures.evicted - (is_same ? node->last_seen.evicted : 0);
 }
 
-/* Whether a successor has evicted most of the keys, as one with a lower maxmemory does. */
+/* Whether a new primary has evicted most of the keys, as one with a lower maxmemory does. A cache
+ * that has replaced them with fewer and larger ones still has about as many bytes. */
 static bool lost_keys_has_evicted(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    return lost_keys_has_taken_over(seen, node) && node->figures.memory_max > 0 &&
+    bool is_refilled = node->figures.keys > 0 && 4 * node->figures.dataset > 3 * seen->dataset;
+    return lost_keys_is_new_primary(seen, node) && !is_refilled &&
            lost_keys_has_shrunk(model, seen, node, FEW) &&
            2 * lost_keys_count_evicted(node) >= seen->keys;
 }
@@ -625,8 +628,8 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
     const struct model_last_seen *seen = sets->seen[set];
     struct lost_keys_fate fate = { LOST_KEYS_LOST, seen, seen->keys, 0,
         lost_keys_find_holder(model, sets, set, node) };
-    /* Redis and Valkey evict keys gradually. */
-    if (lost_keys_has_taken_over(seen, node) && setting_evicts_any_key(&node->settings) &&
+    /* Evictions take a while. */
+    if (lost_keys_is_new_primary(seen, node) &&
         capacity_to_evict(node) > node->figures.memory_max / FEW_OF)
         return (struct lost_keys_fate){ LOST_KEYS_UNDECIDED };
     bool has_rolled_back = !lost_keys_is_same_process(seen, node) &&
@@ -733,9 +736,9 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text, "%s without them, and replica %s has only %s",
             cause, finding_node_name(model, fate->holder).text,
             format_keys(&keys, model->nodes[fate->holder]->figures.keys));
-    else if (!restarted && lost_keys_has_evicted(model, seen, node))
+    else if (lost_keys_has_evicted(model, seen, node))
         text_print(text.text, sizeof text.text,
-            "took over, and has evicted %s to stay below its maxmemory",
+            "%s, and has evicted %s to stay below its maxmemory", cause,
             format_keys(&keys, lost_keys_count_evicted(node)));
     else if (!restarted && uptime > unseen && lost_keys_has_started_over(model, seen, node))
         text_print(text.text, sizeof text.text,

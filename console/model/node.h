@@ -212,9 +212,9 @@ struct model_last_seen {
     char address[ADDRESS_TEXT_MAX]; /* empty: not known */
     char run_id[41];
     char version[MODEL_VERSION_MAX];
-    int64_t keys, expires, average_ttl, unsaved_changes, saved_at,
-        evicted;               /* as in model_figures */
-    unsigned highest_database; /* with keys */
+    int64_t keys, expires, average_ttl, unsaved_changes, saved_at; /* as in model_figures */
+    int64_t evicted, dataset;                                      /* the same */
+    unsigned highest_database;                                     /* with keys */
     char replid[41], replid2[41], origin[41];
     int64_t offset;
     unsigned slots, first_slot; /* how many it owned, and the lowest */

@@ -47,6 +47,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .unsaved_changes = json_integer_value(json_object_get(json, "unsaved_changes")),
         .saved_at = json_integer_value(json_object_get(json, "saved_at")),
         .evicted = json_integer_value(json_object_get(json, "evicted")),
+        .dataset = json_integer_value(json_object_get(json, "dataset")),
         .highest_database = (unsigned)json_integer_value(json_object_get(json, "highest_database")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
@@ -131,7 +132,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i,s:s,s:I}",
+                         "s:i,s:I,s:i,s:s,s:I,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -144,7 +145,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
                    (json_int_t)figures->saved_at, "highest_database",
                    (int)capacity_highest_database(node), "origin", figures->origin, "evicted",
-                   (json_int_t)figures->evicted)) == 0;
+                   (json_int_t)figures->evicted, "dataset", (json_int_t)figures->dataset)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

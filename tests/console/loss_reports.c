@@ -753,10 +753,10 @@ Test(loss_reports, keys_that_a_small_successor_has_evicted_are_reported, CASE_TE
     node_expect(replica, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 1000");
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(20000, strcmp(node_text(replica, "DBSIZE"), "0") == 0);
-    expect_found(port, "keys-lost", "problem", "took over, and has evicted");
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    expect_found(port, "keys-lost", "problem", "has evicted");
 
     slotctl("-p %d check --dismiss", port); /* these evictions explain no later difference */
-    node_expect(replica, "OK", "CONFIG SET maxmemory 1gb");
     cluster_fill(cluster, "{b}", KEYS / 2);
     wait_until(20000, node_in_sync(primary, replica));
     node_expect(primary, "OK", "CLUSTER FAILOVER");
