@@ -499,7 +499,8 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     cli_findings_confirm(cli);
     fix_wait_for_named(&fix);
     fix.repairs = json_array();
-    cli->may_have_lost_keys = false;
+    bool is_resumed = cli->file != NULL; /* resume continues, and reports a loss when it ends */
+    cli->may_have_lost_keys &= is_resumed;
     int code = fix_all(&fix);
     if (code == CLI_DONE && fix.done == 0 && fix.failed == 0)
         fix_leave_effects(&fix);
@@ -511,7 +512,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_PROBLEM, "%u finding%s left; see above", fix.failed,
             fix.failed == 1 ? " is" : "s are");
     fix_print_end(&fix);
-    return cli->may_have_lost_keys
+    return cli->may_have_lost_keys && !is_resumed
                ? cli_fail(cli, CLI_PROBLEM, "a move may have lost keys; see above")
                : CLI_DONE;
 }

@@ -288,9 +288,9 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
             claimer->disputed_time = cluster->now;
             return;
         }
-        cluster_changed_synced(
-            cluster); /* its epoch would win the slot back after a power failure */
-        outgoing_pong_to_all_soon(cluster); /* they have believed this node's newer claim */
+        /* This node's claim is the newer one, so it must not survive on disk or at other nodes. */
+        cluster_changed_synced(cluster);
+        outgoing_pong_to_all_soon(cluster);
     }
     /* The claimer's keys are outdated, because clients have been writing here since the failover.
      * If the slot can't be taken now, the claimer's next message repeats the claim. */
@@ -485,8 +485,8 @@ static bool ownership_replaces_my_shard(
            slot_set_is_subset(&primary->slots, claimed);
 }
 
-/* The owner no longer claims the slot. If this node's primary has just claimed it, that
- * claim counts now, because the primary may not live to repeat it. */
+/* The owner no longer claims the slot. If this node's primary has just claimed it, that claim
+ * counts now, because the primary may fail before it repeats it. */
 static void ownership_unclaim(struct cluster *cluster, unsigned slot)
 {
     struct cluster_node *primary = cluster->myself->primary;
