@@ -421,7 +421,8 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
 }
 
 /* If the source had only just received the slot, a message from before its claim looks like a
- * release. So for a moment, its claims don't count even after that. */
+ * release. So for a moment, its claims don't count even after that, unless it has become a
+ * replica of this node and has taken over. */
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
@@ -429,7 +430,8 @@ static bool ownership_was_taken_from(
                          (cluster->now - source->taken_time < cluster->config.node_timeout ||
                              source->config_epoch < source->taken_until);
     return cluster->slots.owner[slot] == cluster->myself &&
-           (is_unreleased || ownership_has_just_arrived(cluster, slot, source));
+           (is_unreleased ||
+               (!source->succeeds && ownership_has_just_arrived(cluster, slot, source)));
 }
 
 /* Another node has claimed slots that were imported from it with this epoch. Without a lease, this

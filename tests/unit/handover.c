@@ -621,3 +621,20 @@ Test(handover, a_replica_does_not_return_a_released_slot_to_its_hung_primary)
     cr_expect_not(slot_set_has(&sim_node_seen_by(sim, PRIMARIES, 0)->slots, 5));
     sim_free(sim);
 }
+
+Test(handover, an_emptied_source_may_take_over_from_its_target_at_once)
+{
+    struct sim *sim = sim_create_formed(PRIMARIES, PRIMARIES, 1);
+    for (unsigned slot = 0; sim_owns_slots(sim, 0); slot++) {
+        sim_set_keys(sim, 0, slot, false);
+        cr_assert(sim_set_slot(sim, 1, slot, CLUSTER_SETSLOT_IMPORTING, 0, NULL));
+        cr_assert(sim_set_slot(sim, 1, slot, CLUSTER_SETSLOT_NODE, 1, NULL));
+        cr_assert(sim_set_slot(sim, 0, slot, CLUSTER_SETSLOT_NODE, 1, NULL));
+    }
+    sim_run(sim, 15 * STEP);
+    cr_assert(cluster_failover(sim_cluster(sim, 0), CLUSTER_FAILOVER_TAKEOVER, sim_now(sim), NULL));
+    sim_apply_effects(sim, 0);
+    sim_run(sim, STEP);
+    cr_expect_not(sim_owns_slots(sim, 1));
+    sim_free(sim);
+}
