@@ -107,12 +107,14 @@ static void findings_advise_on_leftovers(
     if (findings_advise_keeping(finding, model, copied))
         return;
     int64_t owned = model_key_count_sum(model, finding->slots);
+    bool has_more = owned < copied;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        has_more |= slot_set_has(finding->slots, s) && model->open_keys[s] > model->slot_keys[s];
     if (copied > 0 && owned >= 0)
         text_print(counts, sizeof counts, "the copy has %s, and the owner has %s%s. ",
             format_keys(&copied_text, copied), format_keys(&owned_text, owned),
-            owned < copied
-                ? ", so some exist only in the copy: discard it only if clients have deleted them"
-                : "");
+            has_more ? ". Some exist only in the copy: discard it only if clients have deleted them"
+                     : "");
     if (copied > 0 && owned == 0) {
         finding->severity = FINDING_PROBLEM;
         finding->clients = "these keys appear to be missing";

@@ -15,6 +15,7 @@
 #include "console/client/connections.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/capacity.h"
 #include "console/model/hidden_keys.h"
 #include "console/model/open_slots.h"
 #include "console/model/permission.h"
@@ -585,15 +586,28 @@ static void key_count_ask_range(struct model_key_count *count, unsigned first, u
     }
 }
 
+/* Replies count toward maxmemory, and those of SLOT-STATS are large. So a node that would evict keys
+ * for them is asked for one span at a time. */
+static bool key_count_may_ask_stats(const struct model_key_count *count, unsigned slot)
+{
+    enum { ALL_REPLIES_BYTES = 8 * 1024 * 1024 };
+    int owner = count->model->slots[slot].owner;
+    return count->waiting == 0 || owner == MODEL_NOBODY ||
+           capacity_find_room(count->model->nodes[owner], ALL_REPLIES_BYTES, false) !=
+               CAPACITY_EVICTS;
+}
+
 /* Sends the next requests. False: nothing is left to ask, or not now. */
 static bool key_count_ask_next(struct model_key_count *count)
 {
     unsigned slot = 0, last;
     if (key_count_take_first(&count->open, &slot))
         key_count_ask_open(count, slot);
-    else if (slot_set_next_range(&count->spans, &slot, &last))
+    else if (slot_set_next_range(&count->spans, &slot, &last)) {
+        if (!key_count_may_ask_stats(count, slot))
+            return false;
         key_count_ask_stats(count, slot);
-    else if (slot_set_next_range(&count->slots, &slot, &last))
+    } else if (slot_set_next_range(&count->slots, &slot, &last))
         key_count_ask_range(count, slot, last);
     else if (count->asked < count->node_count)
         key_count_ask_next_node(count);

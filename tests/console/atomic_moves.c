@@ -265,7 +265,7 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
 
     cr_expect_eq(slotctl("%s fix slots-open --yes --accept-loss all", options), 1);
     cr_expect(slotctl_printed("may be outdated") &&
-                  slotctl_printed("the copy has 3 keys, and the owner has 1 key, so some exist") &&
+                  slotctl_printed("the copy has 3 keys, and the owner has 1 key. Some exist") &&
                   slotctl_printed("CLUSTER FLUSHSLOT") && slotctl_printed("--merge SLOTS") &&
                   slotctl_printed("only the slots of this finding"),
         "%s", slotctl_output);

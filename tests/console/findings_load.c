@@ -510,3 +510,14 @@ Test(console_findings_load, a_sparse_bitmap_is_not_swapped_out, CASE_TEST)
     slotctl("-p %d check", node_port(node));
     cr_expect(slotctl_printed("replica") && !slotctl_printed("swapped"), "%s", slotctl_output);
 }
+
+Test(console_findings_load, counting_keys_does_not_make_a_nearly_full_cache_evict_them, CASE_TEST)
+{
+    struct cluster *cache = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *node = cache->nodes[0];
+    cluster_fill(cache, "key", 2000);
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + 400000);
+    slotctl("-p %d --read-only check", node_port(node));
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0, "%s", slotctl_output);
+}
