@@ -26,6 +26,13 @@ static void confirm(struct terminal *terminal, const char *expected)
     terminal_end(terminal);
 }
 
+/* Sets maxmemory this many bytes above the current usage. */
+static void leave_room(struct node *node, long long bytes)
+{
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + bytes);
+}
+
 Test(console_confirmation, changes_of_nodes_invalidate_it)
 {
     struct cluster *cluster = cluster_start(1, 2, quick_sync);
@@ -257,10 +264,8 @@ Test(console_confirmation, evictions_are_accepted_only_on_the_nodes_that_were_na
                 *other = cluster->nodes[1];
     node_expect(
         source, "*", "EVAL %s 0", "for i = 1, 200 do redis.call('SETRANGE', i, 50000, 'x') end");
-    node_expect(named, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(named, "used_memory") + 3000000);
-    node_expect(other, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(other, "used_memory") + 40000000);
+    leave_room(named, 3000000);
+    leave_room(other, 40000000);
     struct terminal *terminal = ask(cluster, scratch_printf("import %s", node_address(source)));
     for (int i = 0;
          node_info_number(other, "maxmemory") - node_info_number(other, "used_memory") > 2000000;
@@ -276,10 +281,8 @@ Test(console_confirmation, a_warning_about_one_target_does_not_cover_another, CA
     struct node *source = cluster->nodes[0], *named = cluster->nodes[1], *other = cluster->nodes[2];
     const char *drain = scratch_printf("rebalance --weight %d=0", node_port(source));
     cluster_fill(cluster, "key", 300);
-    node_expect(named, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(named, "used_memory") + 500000);
-    node_expect(other, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(other, "used_memory") + 8000000);
+    leave_room(named, 500000);
+    leave_room(other, 8000000);
 
     struct terminal *terminal = ask(cluster, drain);
     cr_assert(terminal_shows(terminal, "evict"), "%s", terminal_screen(terminal));
@@ -299,8 +302,7 @@ Test(
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     cluster_fill(cluster, "key", 300);
     node_expect(source, "OK", "ACL SETUSER default -memory");
-    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(target, "used_memory") + 8000000);
+    leave_room(target, 8000000);
     const char *move = scratch_printf("reshard --to %d --range 0", node_port(target));
     struct terminal *terminal = ask(cluster, move);
     node_expect(source, "10000001", "SETRANGE {06S} 10000000 x");
@@ -316,8 +318,7 @@ Test(console_confirmation, a_named_target_that_fills_up_further_invalidates_it, 
     struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
     struct node *target = cluster->nodes[1];
     node_expect(cluster->nodes[0], "10000001", "SETRANGE {06S} 10000000 x");
-    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
-        (long long)node_info_number(target, "used_memory") + 10000000);
+    leave_room(target, 10000000);
     struct terminal *terminal =
         ask(cluster, scratch_printf("reshard --to %d --range 0", node_port(target)));
     node_expect(target, "7000001", "SETRANGE a 7000000 x");
