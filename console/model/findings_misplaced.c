@@ -113,7 +113,7 @@ static void findings_advise_on_leftovers(
     if (copied > 0 && owned >= 0)
         text_print(counts, sizeof counts, "the copy has %s, and the owner has %s%s. ",
             format_keys(&copied_text, copied), format_keys(&owned_text, owned),
-            has_more ? ". Some exist only in the copy: discard it only if clients have deleted them"
+            has_more ? ". Some exist only in the copy, so keep it unless clients have deleted them"
                      : "");
     if (copied > 0 && owned == 0) {
         finding->severity = FINDING_PROBLEM;

@@ -9,7 +9,8 @@ static bool guard_fail_open(const struct model *model, int node, unsigned slot, 
 {
     if (open_slots_is_leftover(model, slot))
         return error_set(error,
-            "%s has a copy of slot %u, which may be outdated or the only one: run slotctl check, "
+            "%s has a copy of slot %u, which may be outdated but may also be the only one: run "
+            "slotctl check, "
             "and merge or discard it first",
             finding_node_name(model, model->slots[slot].importing_at).text, slot);
     return error_set(error,

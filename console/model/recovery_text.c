@@ -442,7 +442,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return NULL;
     if (recovery_lacks_most(model, node, other->figures.keys))
         return node->last_seen.slots > other->slot_count
-                   ? "has far fewer keys than it had, but also fewer slots"
+                   ? "has far fewer keys, possibly because slots were moved"
                    : "lacks most of the keys that it had";
     if (capacity_lacks_database(other, node))
         return "lacks a database in which it had keys";

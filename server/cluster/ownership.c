@@ -420,9 +420,10 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
     successor->taken_until = source->taken_until;
 }
 
-/* If the source had only just received the slot, a message from before its claim looks like a
- * release. So for a moment, its claims don't count even after that, unless it has become a
- * replica of this node and has taken over. */
+/* Whether the source's claim to a slot that this node has imported is outdated. That is so until the
+ * source releases the slot. It is also assumed for CROSSING_MS after the import: if the source had
+ * only just received the slot itself, an older message without the slot looks like a release. The
+ * exception is a source that has since become a replica of this node and has replaced it. */
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
