@@ -358,20 +358,6 @@ bool handover_is_epoch_far_ahead(uint64_t epoch, uint64_t earlier)
     return epoch > earlier + SKIPPED_EPOCHS / 2;
 }
 
-/* To own the slots is not enough: a source that has lost its data, or a replica that has replaced it
- * after it deleted the keys, may claim them, too. Only one that has kept them skips epochs. */
-bool handover_is_resumed(const struct cluster *cluster, const struct node_id *source,
-    const struct slot_set *slots, uint64_t epoch)
-{
-    unsigned first = 0, last;
-    if (!slot_set_next_range(slots, &first, &last))
-        return false;
-    const struct cluster_node *owner = cluster->slots.owner[first];
-    return handover_is_same_shard(owner, nodes_find(&cluster->nodes, source)) &&
-           handover_is_epoch_far_ahead(owner->config_epoch, epoch) &&
-           handover_is_owner(cluster, owner, slots) && handover_is_calm(cluster, slots);
-}
-
 /* ---- Afterwards ---- */
 
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now)

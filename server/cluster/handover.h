@@ -52,10 +52,6 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
 /* Whether an epoch is so far ahead of an earlier one that a source may have resumed writes in
  * between. */
 bool handover_is_epoch_far_ahead(uint64_t epoch, uint64_t earlier);
-/* After HANDOVER_KEPT there: whether the source's shard has shown that it has resumed writes to all
- * of the slots. epoch: the current epoch when the import ended. */
-bool handover_is_resumed(const struct cluster *cluster, const struct node_id *source,
-    const struct slot_set *slots, uint64_t epoch);
 
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);

@@ -289,7 +289,6 @@ static bool import_find_foreign(const struct slot_job *job, struct slot_set *for
 struct import_question {
     const struct slot_job_spec *spec;
     struct handover_wait wait;
-    uint64_t end_epoch;
     enum handover_result result;
 };
 
@@ -352,31 +351,16 @@ void import_resume(struct slot_job *job)
     slot_job_finish(job, true);
 }
 
-static void import_confirm_in_bus(struct cluster *cluster, int64_t now, void *arg)
-{
-    struct import_question *question = arg;
-    const struct slot_job_spec *spec = question->spec;
-    bool is_resumed =
-        handover_is_resumed(cluster, &spec->source, &spec->slots, question->end_epoch);
-    question->result = is_resumed ? HANDOVER_KEPT : HANDOVER_UNKNOWN;
-}
-
-/* The keys may be the last copy, so they stay unless the source has resumed writes to its own. */
+/* The former primary has served the slots, so the keys may include writes that no other node has.
+ * They stay even if the source resumes writes to its own. */
 void import_confirm(struct slot_job *job)
 {
-    slot_job_lock();
-    struct import_question question = { .spec = &job->spec, .end_epoch = job->end_epoch };
-    job->undecided = true; /* before the keys are reported */
-    slot_job_unlock();
+    struct slot_set foreign;
+    import_set_undecided(job, true); /* before the keys are reported */
     slot_job_note_leftovers(job); /* in case this node restarts or is replaced before the result */
-    if (import_resolve(job) == HANDOVER_UNKNOWN)
+    if (import_resolve(job) == HANDOVER_UNKNOWN || import_find_foreign(job, &foreign))
         return;
-    slot_job_ask_bus(import_confirm_in_bus, &question);
-    if (question.result != HANDOVER_KEPT) {
-        slot_job_report_leftovers(job);
-        return;
-    }
-    slot_job_delete_keys(job, &job->spec.slots);
+    slot_job_report_leftovers(job);
     slot_job_lock();
     error_set(&job->reason, "A failover occurred during slot import");
     slot_job_unlock();

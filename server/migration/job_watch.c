@@ -90,8 +90,6 @@ static void job_watch_confirm(const struct cluster_view *view, struct slot_job *
     bool is_claimed = true;
     for (unsigned slot = 0; slot < SLOT_COUNT && is_claimed; slot++)
         is_claimed = !slot_set_has(&job->spec.slots, slot) || view->owner[slot] == primary;
-    if (job->end_epoch == 0)
-        job->end_epoch = view->current_epoch;
     job->unconfirmed =
         !is_claimed && !leads &&
         clock_unix_ms() - job->updated_ms < TIMEOUTS * config_number(CONFIG_CLUSTER_NODE_TIMEOUT);

@@ -66,9 +66,8 @@ struct slot_job {
     /* It may have stayed open under another primary, so later moves may have added keys. */
     bool abandoned;
     struct node_id primary; /* the primary of this shard when the job was first seen open */
-    uint64_t end_epoch;   /* the current epoch when it was first seen as unconfirmed; 0: not yet */
-    int fd;               /* the socket of its thread, which slot_job_stop shuts down; -1: none */
-    struct buffer outbox; /* an import's messages that the session's worker has yet to send */
+    int fd;                 /* the socket of its thread, which slot_job_stop shuts down; -1: none */
+    struct buffer outbox;   /* an import's messages that the session's worker has yet to send */
 
     /* Of its thread. */
     struct slot_waiter waiter;

@@ -309,7 +309,7 @@ static void move_until(struct cluster *cluster, int from, int to, int state)
 }
 
 /* The number of the only node that accepts writes to the slot, once no job runs and the other shard
- * has none of its keys; otherwise -1. Nodes 0 and 3 can both remain primaries: see "What is
+ * has none of its keys except as leftovers; otherwise -1. Nodes 0 and 3 can both remain primaries: see "What is
  * missing" in server/migration/README.md. */
 static int find_settled_owner(struct cluster *cluster)
 {
@@ -317,6 +317,7 @@ static int find_settled_owner(struct cluster *cluster)
     bool has_keys[2] = { false };
     for (int i = 0; i < cluster->count; i++) {
         struct node *node = hosts_node(cluster, i);
+        bool has_leftovers = strstr(node_text(node, "INFO cluster"), "cluster_leftover_slots");
         if (strstr(node_text(node, "INFO cluster"), "cluster_slots_") ||
             !strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok"))
             return -1;
@@ -324,7 +325,8 @@ static int find_settled_owner(struct cluster *cluster)
             owner = i;
             owners++;
         }
-        has_keys[i == 0 || i == REPLICA] |= strcmp(node_text(node, "DBSIZE"), "0") != 0;
+        has_keys[i == 0 || i == REPLICA] |=
+            !has_leftovers && strcmp(node_text(node, "DBSIZE"), "0") != 0;
     }
     return owners == 1 && has_keys[0] != has_keys[1] ? owner : -1;
 }

@@ -936,8 +936,8 @@ Test(
     check_unannounced_claim(false, false);
 }
 
-/* The target stays down, so the source resumes writes. */
-Test(atomic_migration, successor_deletes_its_copy_if_the_source_keeps_the_slots, LONG_TEST)
+/* The target stays down, so the source resumes writes. The target may have accepted some, too. */
+Test(atomic_migration, successor_keeps_its_copy_if_the_source_keeps_the_slots, LONG_TEST)
 {
     struct cluster *cluster = start_cluster(3, 0, "");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
@@ -954,8 +954,8 @@ Test(atomic_migration, successor_deletes_its_copy_if_the_source_keeps_the_slots,
     await_job(source, "failed");
     node_expect(replica, "OK", "CONFIG SET cluster-node-timeout 3000");
     await_job(replica, "failed");
-    wait_until(LIMIT, has_no_keys(replica));
-    cr_expect_null(strchr(cluster_nodes_line(replica, replica), '['));
+    wait_until(LIMIT, has_no_keys(replica) != is_taken);
+    cr_expect_eq(node_info_is(replica, "cluster_leftover_slots", "3300-3300"), is_taken);
     expect_whole_slot(source);
 }
 

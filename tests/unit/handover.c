@@ -424,29 +424,6 @@ Test(handover, outdated_copy_is_a_leftover_until_it_is_deleted)
     sim_free(sim);
 }
 
-/* A newer epoch alone does not show that the source has kept its keys. */
-Test(handover, only_a_settled_export_counts_as_resumed)
-{
-    struct sim *sim = create_cluster(PRIMARIES);
-    struct cluster *source = sim_cluster(sim, 0), *replica = sim_cluster(sim, 1 + PRIMARIES);
-    uint64_t epoch = replica->current_epoch;
-    struct move move;
-    move_begin(sim, &move, 0, 1);
-    cr_assert(cluster_bump_epoch(source, sim_now(sim), &(uint64_t){ 0 }));
-    sim_apply_effects(sim, 0);
-    while (move.result == HANDOVER_UNKNOWN) {
-        sim_run(sim, STEP);
-        cr_assert_not(handover_is_resumed(replica, &move.source_id, &move.slots, epoch));
-        move.result =
-            handover_resolve(source, &move.target_id, &move.slots, move.requested, sim_now(sim));
-        sim_apply_effects(sim, 0);
-    }
-    sim_run(sim, STEP);
-    cr_assert(handover_is_resumed(replica, &move.source_id, &move.slots, epoch));
-    cr_assert_not(handover_is_resumed(replica, &move.target_id, &move.slots, epoch));
-    sim_free(sim);
-}
-
 /* A replica that doesn't answer may own the slot by now. */
 Test(handover, import_with_an_unsaved_claim_ends_once_its_shard_answers)
 {
