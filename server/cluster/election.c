@@ -602,7 +602,7 @@ static bool election_awaits_targets(struct cluster *cluster)
     bool waits = false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (!epoch_is_foreign_target(cluster, node) || node->refusals.crashed ||
+        if (!epoch_is_target(cluster, node) || node->is_slotd || node->refusals.crashed ||
             node->vote_epoch == election->epoch || node->answered > election->start_time)
             continue;
         waits = true;

@@ -26,9 +26,11 @@
  * lost slots, and a new epoch would bring its old claims back.
  *
  * A new epoch also renews the claim to a slot that the target of a move has just taken. Redis and
- * Valkey would give that slot back, and delete its keys. So while slots move to such a node, a new
- * epoch is first announced as the current epoch only. The target's answer lists the slots that it
- * has taken so far, and it takes any later ones with a higher epoch. */
+ * Valkey would give that slot back, and delete its keys. slotd defends it (ownership.c), but may
+ * fail before that. So while slots move to another node, a new epoch is first announced as the
+ * current epoch only. The target's answer lists the slots that it has taken so far, and it takes any
+ * later ones with a higher epoch. If the target doesn't answer, other nodes have the node timeout to
+ * pass its claims on. */
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"
@@ -169,21 +171,32 @@ bool epoch_bump(struct cluster *cluster)
     return true;
 }
 
-/* --- while slots move to Redis or Valkey --- */
+/* --- while slots move to another node --- */
 
-bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node)
+static bool epoch_has_granted_to(const struct cluster *cluster, const struct cluster_node *node)
 {
-    return !node->is_slotd && !node_has(node, NODE_PFAIL | NODE_FAIL) &&
-           (node->migrating_count > 0 ||
-               (node->migrated_time != 0 &&
-                   cluster->now - node->migrated_time < cluster->config.node_timeout));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (cluster->slots.granted_to[slot] == node)
+            return true;
+    return false;
 }
 
-static bool epoch_has_foreign_target(const struct cluster *cluster)
+bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node)
 {
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        if (epoch_is_foreign_target(cluster, cluster->nodes.items[i]))
+    bool is_recent = node->migrated_time != 0 &&
+                     cluster->now - node->migrated_time < cluster->config.node_timeout;
+    return !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+           (node->migrating_count > 0 ||
+               (is_recent && (!node->is_slotd || epoch_has_granted_to(cluster, node))));
+}
+
+static bool epoch_has_target(const struct cluster *cluster, bool only_foreign)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (epoch_is_target(cluster, node) && !(only_foreign && node->is_slotd))
             return true;
+    }
     return false;
 }
 
@@ -209,21 +222,21 @@ static bool epoch_has_answered(const struct cluster *cluster, const struct clust
 
 bool epoch_must_rise(const struct cluster *cluster, uint64_t rival)
 {
-    return epoch_has_foreign_target(cluster) ? cluster->myself->config_epoch <= rival
-                                             : !epoch_is_highest(cluster);
+    return epoch_has_target(cluster, true) ? cluster->myself->config_epoch <= rival
+                                           : !epoch_is_highest(cluster);
 }
 
 bool epoch_prepare(struct cluster *cluster, uint64_t rival)
 {
     bool is_ready = true;
-    if (epoch_has_foreign_target(cluster) && !epoch_is_announced(cluster, rival)) {
+    if (epoch_has_target(cluster, false) && !epoch_is_announced(cluster, rival)) {
         cluster->announced_epoch = cluster->current_epoch = epoch_for_claim(cluster);
         cluster->announced_time = cluster->now;
         cluster_changed_saved(cluster);
     }
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (!epoch_is_foreign_target(cluster, node) || epoch_has_answered(cluster, node))
+        if (!epoch_is_target(cluster, node) || epoch_has_answered(cluster, node))
             continue;
         is_ready = false;
         if (link_is_up(node) && node->ping_sent == 0)
@@ -235,7 +248,7 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival)
 static void epoch_claim_prepared(struct cluster *cluster)
 {
     epoch_claim(cluster,
-        epoch_has_foreign_target(cluster) ? cluster->announced_epoch : epoch_for_claim(cluster));
+        epoch_has_target(cluster, false) ? cluster->announced_epoch : epoch_for_claim(cluster));
 }
 
 void epoch_take_prepared(struct cluster *cluster)

@@ -28,12 +28,12 @@ void epoch_take_new(struct cluster *cluster);
 bool epoch_bump(struct cluster *cluster);
 
 /* The next three functions take a new config epoch without reclaiming a slot that this node has
- * just given to Redis or Valkey. The epoch is higher than this node's, and than `rival`, an epoch
- * that this node knows of. Unless slots are moving to such a node, it is also the highest. */
+ * just given away. The epoch is higher than this node's, and than `rival`, an epoch
+ * that this node knows of. Unless slots are moving to another node, it is also the highest. */
 
 /* Whether a new epoch is needed at all. */
 bool epoch_must_rise(const struct cluster *cluster, uint64_t rival);
-/* Whether the new epoch may be taken now. If not, those nodes are pinged: ask again later. */
+/* Whether the new epoch may be taken now. If not, the targets are pinged: ask again later. */
 bool epoch_prepare(struct cluster *cluster, uint64_t rival);
 /* Takes it. epoch_prepare() must have returned true during the same input. */
 void epoch_take_prepared(struct cluster *cluster);
@@ -46,7 +46,7 @@ void epoch_resolve_collision(
 void epoch_resolve_tie(
     struct cluster *cluster, const struct cluster_node *node, const struct message *message);
 
-/* Whether the node runs Redis or Valkey, is reachable, and may be taking slots from this shard. */
-bool epoch_is_foreign_target(const struct cluster *cluster, const struct cluster_node *node);
+/* Whether the node is reachable, and may be taking slots from this shard. */
+bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node);
 
 #endif

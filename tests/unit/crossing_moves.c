@@ -44,14 +44,17 @@ static unsigned mover_node_to_tell(const struct mover *mover)
             return node;
 }
 
-static void mover_set_slot(
+/* False: the command has to wait. */
+static bool mover_set_slot(
     struct sim *sim, const struct mover *mover, unsigned node, enum cluster_setslot action)
 {
     struct error error = { "" };
     unsigned other = action == CLUSTER_SETSLOT_IMPORTING ? mover->source : mover->target;
-    cr_assert(sim_set_slot(sim, node, mover->slot, action, other, &error),
+    bool is_done = sim_set_slot(sim, node, mover->slot, action, other, &error);
+    cr_assert(is_done || (action == CLUSTER_SETSLOT_NODE && error.text[0] == '\0'),
         "seed %" PRIu64 ": slot %u at node %u: %s", sim_options(sim)->seed, mover->slot, node,
         error.text);
+    return is_done;
 }
 
 static void mover_continue(struct sim *sim, struct mover *mover)
@@ -74,8 +77,8 @@ static void mover_continue(struct sim *sim, struct mover *mover)
         mover->step = MOVE_OWNERS;
         return;
     case MOVE_OWNERS:
-        mover_set_slot(sim, mover, mover_node_to_tell(mover), CLUSTER_SETSLOT_NODE);
-        if (++mover->told < PRIMARIES)
+        if (!mover_set_slot(sim, mover, mover_node_to_tell(mover), CLUSTER_SETSLOT_NODE) ||
+            ++mover->told < PRIMARIES)
             return;
         mover->step = MOVE_IMPORTING;
         mover->told = 0;
@@ -159,7 +162,7 @@ static void move_one_slot(struct sim *sim, struct mover mover)
 {
     mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_IMPORTING);
     mover_set_slot(sim, &mover, mover.source, CLUSTER_SETSLOT_MIGRATING);
-    mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE);
+    cr_assert(mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE));
     uint64_t epoch = sim_cluster(sim, mover.target)->myself->config_epoch;
     for (int ms = 0;
          ms < 10000 && sim_node_seen_by(sim, mover.source, mover.target)->config_epoch < epoch;
@@ -196,7 +199,7 @@ Test(crossing_moves, a_slot_may_move_on_before_its_first_move_is_known)
             mover_set_slot(sim, &mover, mover.source, CLUSTER_SETSLOT_MIGRATING);
             sim_set_keys(sim, mover.source, 1, false);
             sim_set_keys(sim, mover.target, 1, true);
-            mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE);
+            cr_assert(mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE));
             if (tells_all && source == 0)
                 mover_set_slot(sim, &mover, 2, CLUSTER_SETSLOT_NODE);
         }

@@ -505,6 +505,29 @@ Test(handover, outranked_claim_after_setslot_survives_the_target)
     }
 }
 
+/* Only the source misses the claim of the target, which then hangs. A new epoch of the source would
+ * make the others drop that claim before they have passed it on. */
+Test(handover, source_ends_no_import_while_its_target_is_silent)
+{
+    enum { SLOT = SLOT_COUNT - 1, SUCCESSOR = 1 + PRIMARIES };
+    struct sim *sim = create_cluster(PRIMARIES);
+    struct move move;
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, NULL));
+    move_begin(sim, &move, 0, 1);
+    sim_cut(sim, 1, 0, true);
+    cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
+    sim_run(sim, STEP);
+    sim_pause(sim, 1);
+    sim_cluster(sim, 0)->current_epoch += 10;
+    for (int ms = 0; !sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, NULL); ms += STEP) {
+        cr_assert_lt(ms, 2 * TIMEOUT);
+        sim_run(sim, STEP);
+    }
+    sim_run(sim, 3 * TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 0)->slots.owner[move.slot], sim_node_seen_by(sim, 0, SUCCESSOR));
+    sim_free(sim);
+}
+
 /* The new owner of the slot may be the last to be heard, before the successor's shard ID is known. */
 Test(handover, empty_former_primary_follows_its_successor_after_a_slot_has_left)
 {
