@@ -94,6 +94,21 @@ static bool lost_keys_is_foreign_origin(
     return false;
 }
 
+/* Whether the process that was seen is still running, and so are all others that had its history. */
+static bool lost_keys_none_has_restarted(
+    const struct model *model, const struct model_last_seen *seen)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (strcmp(node->last_seen.replid, seen->replid) == 0 &&
+            (!finding_has_figures(node) || strcmp(node->last_seen.run_id, node->run_id) != 0))
+            return false;
+        is_found |= seen == &node->last_seen;
+    }
+    return is_found;
+}
+
 /* Redis and Valkey don't pass the ID on, and a node from another shard has its own. */
 static bool lost_keys_has_new_origin(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
@@ -103,7 +118,8 @@ static bool lost_keys_has_new_origin(
     return strlen(origin) == NODE_ID_LEN && own->wall != 0 &&
            strcmp(own->replid, seen->replid) == 0 && seen->origin[0] != '\0' &&
            strcmp(origin, seen->origin) != 0 && strcmp(origin, own->origin) != 0 &&
-           !lost_keys_is_foreign_origin(model, seen, origin);
+           !lost_keys_is_foreign_origin(model, seen, origin) &&
+           (lost_keys_has_same_slots(seen, node) || !lost_keys_none_has_restarted(model, seen));
 }
 
 bool lost_keys_has_started_over(

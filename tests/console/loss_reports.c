@@ -913,25 +913,38 @@ Test(loss_reports, a_move_and_a_failover_do_not_hide_an_empty_shard, CASE_TEST)
     cr_expect(slotctl_finds(seed, "keys-lost", "problem", "of 100 keys"), "%s", slotctl_output);
 }
 
-Test(loss_reports, a_drained_shard_whose_nodes_take_over_elsewhere_has_lost_nothing, CASE_TEST)
+static void check_takeover_by_a_drained_shard(bool sees_origin)
 {
     struct cluster *shards = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
     struct node *source = shards->nodes[0], *target = shards->nodes[1], *replica = shards->nodes[2];
     const char *seed = scratch_printf("-p %d", node_port(target));
+    cluster_fill(shards, "{b}", 200); /* at the source */
+    wait_until(20000, node_in_sync(replica, source));
+    slotctl("%s check", seed);
     node_kill(shards->nodes[3]); /* an empty restart gives the data of the shard a new origin */
     node_kill(target);
     node_restart(target);
     node_restart(shards->nodes[3]);
     cluster_wait_ok(shards, 30000);
-    cluster_fill(shards, "key", 200);
-    wait_until(20000, node_in_sync(replica, source));
-    slotctl("%s check", seed);
+    cluster_fill(shards, "{a}", 200);
+    if (sees_origin)
+        slotctl("%s check", seed);
     node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 8191 NODE %s", node_id(target));
     wait_until(20000, node_in_sync(replica, target) && node_in_sync(source, target));
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(20000, node_in_sync(target, replica) && node_in_sync(source, replica));
     slotctl("%s check", seed);
     cr_expect(!slotctl_printed(" lost "), "%s", slotctl_output);
+}
+
+Test(loss_reports, a_drained_shard_whose_nodes_take_over_elsewhere_has_lost_nothing, CASE_TEST)
+{
+    check_takeover_by_a_drained_shard(true);
+}
+
+Test(loss_reports, a_drained_shard_that_has_joined_unseen_data_has_lost_nothing, CASE_TEST)
+{
+    check_takeover_by_a_drained_shard(false);
 }
 
 Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_TEST)
