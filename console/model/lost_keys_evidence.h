@@ -1,4 +1,4 @@
-/* What replication IDs and offsets say about lost writes. For lost_keys.c and lost_keys_compare.c. */
+/* What replication IDs and offsets say about lost writes. For the lost_keys*.c files. */
 #ifndef CONSOLE_MODEL_LOST_KEYS_EVIDENCE_H
 #define CONSOLE_MODEL_LOST_KEYS_EVIDENCE_H
 
