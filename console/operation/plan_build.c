@@ -401,6 +401,20 @@ static bool plan_build_is_full_source(const struct plan *plan, const struct mode
     return false;
 }
 
+/* How many of the source's bytes may be large values that the sample of these slots has missed. The
+ * keys of a node take more memory than MEMORY USAGE reports, and so do its connections. */
+static int64_t plan_build_count_unexplained(
+    const struct model *model, const struct plan_step *step, const struct model_figures *from)
+{
+    enum { OVERHEAD_BYTES = 4 * 1024 * 1024 };
+    if (step->keys <= 0 || step->bytes < 0 ||
+        !slot_set_overlaps(step->slots, &model->slots_sampled))
+        return 0;
+    double explained = 2 * (double)step->bytes / (double)step->keys * (double)from->keys;
+    double rest = (double)from->dataset - explained;
+    return rest > OVERHEAD_BYTES ? (int64_t)rest : 0;
+}
+
 /* The keys that a node of the plan receives in one step, or in all if `only` is NULL. holder: that
  * node, or one of its replicas. */
 static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
@@ -417,13 +431,15 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         bool is_guessed = move.step->is_average ||
                           (model->nodes[move.from]->refuses_samples && move.step->keys > 0);
         bool may_have_all = is_guessed && from->keys > 0 && from->dataset > 0;
-        arrival.bytes += may_have_all ? from->dataset : plan_build_step_bytes(move.step, from);
+        int64_t unexplained = plan_build_count_unexplained(model, move.step, from);
+        arrival.bytes +=
+            may_have_all ? from->dataset : plan_build_step_bytes(move.step, from) + unexplained;
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
             if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != 0)
                 arrival.bytes += overhead;
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
         arrival.expiring |= from->expires > 0;
-        arrival.is_upper_bound |= may_have_all;
+        arrival.is_upper_bound |= may_have_all || unexplained > 0;
     }
     if (arrival.is_upper_bound)
         arrival.keys = 0;
