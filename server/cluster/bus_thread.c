@@ -67,9 +67,10 @@ static struct {
     bool running, stopping;
     bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
-    struct task *later;              /* run at the next tick */
-    atomic_size_t link_memory;       /* bytes; read by any thread */
-    atomic_bool has_unsaved_conf;    /* read by any thread */
+    struct task *later;              /* run at the next tick, or by `retry` */
+    struct event *retry; /* soon after a message, which may be the answer that they wait for */
+    atomic_size_t link_memory;    /* bytes; read by any thread */
+    atomic_bool has_unsaved_conf; /* read by any thread */
 } bus_thread;
 
 /* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
@@ -517,6 +518,8 @@ static void bus_thread_on_message(void *arg, uint64_t link, const void *data, si
         return;
     cluster_receive(bus_thread.cluster, link, data, len, bus_thread_now());
     bus_thread_end_input();
+    if (bus_thread.later && !evtimer_pending(bus_thread.retry, NULL))
+        evtimer_add(bus_thread.retry, &(struct timeval){ .tv_usec = 1000 });
 }
 
 static void bus_thread_run_task(void *arg)
@@ -526,6 +529,24 @@ static void bus_thread_run_task(void *arg)
     *bus_thread.last_task = task;
     bus_thread.last_task = &task->next;
     bus_thread_end_input();
+}
+
+static void bus_thread_run_later_tasks(void)
+{
+    struct task *later = bus_thread.later;
+    bus_thread.later = NULL;
+    while (later) {
+        struct task *task = later;
+        later = task->next;
+        task->next = NULL;
+        bus_thread_run_task(task);
+    }
+}
+
+static void bus_thread_on_retry(evutil_socket_t fd, short what, void *arg)
+{
+    bus_thread_end_round();
+    bus_thread_run_later_tasks();
 }
 
 /* Retries the work that had to wait for a long script. */
@@ -539,14 +560,7 @@ static void bus_thread_try_again(void)
         bus_thread_publish_view();
     if (!slot_set_is_empty(&bus_thread.undeleted))
         bus_thread_delete_rest();
-    struct task *later = bus_thread.later;
-    bus_thread.later = NULL;
-    while (later) {
-        struct task *task = later;
-        later = task->next;
-        task->next = NULL;
-        bus_thread_run_task(task);
-    }
+    bus_thread_run_later_tasks();
 }
 
 /* A worker that has been in one turn for the node timeout serves no clients. Other nodes can't
@@ -805,6 +819,7 @@ bool bus_thread_start(struct error *error)
     if (!listens)
         return false;
     bus_thread.tick = event_new(bus_thread.base, -1, EV_PERSIST, bus_thread_on_tick, NULL);
+    bus_thread.retry = evtimer_new(bus_thread.base, bus_thread_on_retry, NULL);
     bus_thread_set_tick(true);
     if (pthread_create(&bus_thread.thread, NULL, bus_thread_run, NULL) != 0)
         return error_set(error, "cannot start the cluster bus thread: %m");

@@ -52,7 +52,7 @@ void bus_thread_stop(void);
  * view is published, `done` is called (or nothing, if NULL), in the bus thread too. Any thread. */
 void bus_thread_post(void (*fn)(struct cluster *cluster, int64_t now, void *arg),
     void (*done)(void *arg), void *arg);
-/* The same at the next tick, for what can't be done yet. In the bus thread. */
+/* The same after the next message or tick, for what can't be done yet. In the bus thread. */
 void bus_thread_post_later(void (*fn)(struct cluster *cluster, int64_t now, void *arg),
     void (*done)(void *arg), void *arg);
 /* Whether the deletion of all keys after CLUSTER RESET is still waiting, for a script or for the
