@@ -29,8 +29,8 @@
  * Valkey would give that slot back, and delete its keys. slotd defends it (ownership.c), but may
  * fail before that. So while slots move to another node, a new epoch is first announced as the
  * current epoch only. The target's answer lists the slots that it has taken so far, and it takes any
- * later ones with a higher epoch. If the target doesn't answer, other nodes have the node timeout to
- * pass its claims on. */
+ * later ones with a higher epoch, unless it has just announced one itself. If the target doesn't
+ * answer, other nodes have the node timeout to pass its claims on. */
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"
@@ -185,7 +185,7 @@ bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *n
 {
     bool is_recent = node->migrated_time != 0 &&
                      cluster->now - node->migrated_time < cluster->config.node_timeout;
-    return !node_has(node, NODE_PFAIL | NODE_FAIL) &&
+    return !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS) &&
            (node->migrating_count > 0 ||
                (is_recent && (!node->is_slotd || epoch_has_granted_to(cluster, node))));
 }

@@ -44,7 +44,13 @@ struct cluster_admin {
     /* SETSLOT with TIMEOUT; in ms. Without a limit, the timeout is INT64_MAX. */
     int64_t timeout, begun;
     struct cluster_confirmation confirmation;
+    uint32_t slot_orders; /* SETSLOT: cluster_admin_slot_orders of its slot when it first ran */
+    bool has_waited;
 };
+
+/* Counts the CLUSTER SETSLOT commands for each slot, except those that assign it to this node.
+ * Belongs to the bus thread. */
+static uint32_t cluster_admin_slot_orders[SLOT_COUNT];
 
 static void cluster_admin_free(struct cluster_admin *job)
 {
@@ -386,6 +392,26 @@ static bool cluster_admin_accepts_new_keys(unsigned slot)
     return accepts;
 }
 
+static bool cluster_admin_takes_slot(const struct cluster_admin *job, const struct cluster *cluster)
+{
+    return job->choice == CLUSTER_SETSLOT_NODE &&
+           bytes_equal(job->id, bytes_of(cluster_my_id(cluster)->text));
+}
+
+/* While the end of an import waits, an operator may take the move back. This node would then take
+ * the slot without its keys. */
+static bool cluster_admin_check_order(struct cluster_admin *job)
+{
+    uint32_t orders = cluster_admin_slot_orders[job->number];
+    if (job->has_waited && job->slot_orders != orders)
+        return error_set(&job->error,
+            "ERR Another CLUSTER SETSLOT has changed slot %u while this command was waiting",
+            (unsigned)job->number);
+    job->slot_orders = orders;
+    job->has_waited = true;
+    return true;
+}
+
 static void cluster_admin_run_setslot(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
@@ -401,6 +427,8 @@ static void cluster_admin_run_setslot(
             "running, wait for it to finish or use SCRIPT KILL");
     if (job->ok)
         job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
+    if (job->ok && cluster_admin_takes_slot(job, cluster))
+        job->ok = cluster_admin_check_order(job);
     if (job->ok && job->choice == CLUSTER_SETSLOT_NODE &&
         cluster_admin_accepts_new_keys((unsigned)job->number) &&
         !cluster_admin_pause_writes(job, cluster))
@@ -408,6 +436,8 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
+    if (job->ok && !cluster_admin_takes_slot(job, cluster))
+        cluster_admin_slot_orders[job->number]++;
     job->opens_slot =
         job->choice == CLUSTER_SETSLOT_MIGRATING || job->choice == CLUSTER_SETSLOT_IMPORTING;
     if (job->ok && job->timeout > 0) {

@@ -355,6 +355,46 @@ Test(reshard, target_takes_a_slot_that_its_source_has_assigned_to_it)
     cluster_wait_ok(move.cluster, 10000);
 }
 
+/* The second node has slot 6000 open for the third, and slot 5 from the first. To take that, it
+ * needs a new epoch. */
+static struct cluster *open_crossing_moves(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    struct node *middle = cluster->nodes[1];
+    node_expect(middle, "OK", "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(cluster->nodes[2]));
+    node_expect(middle, "OK", "CLUSTER SETSLOT 5 IMPORTING %s", node_id(cluster->nodes[0]));
+    return cluster;
+}
+
+static int64_t read_current_epoch(struct node *node)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), "cluster_current_epoch");
+}
+
+Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TEST)
+{
+    struct cluster *cluster = open_crossing_moves();
+    struct node *middle = cluster->nodes[1];
+    struct client *waiting = client_open(node_port(middle));
+    int64_t epoch = read_current_epoch(middle);
+    node_pause(cluster->nodes[2]);
+    client_queue(waiting, "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
+    client_flush(waiting);
+    wait_until(20000, read_current_epoch(middle) > epoch);
+    node_expect(middle, "OK", "CLUSTER SETSLOT 5 STABLE");
+    client_expect_next(waiting, "-ERR Another CLUSTER SETSLOT has changed slot 5*");
+    client_close(waiting);
+}
+
+Test(reshard, setslot_does_not_wait_for_a_target_without_an_address, CASE_TEST)
+{
+    struct cluster *cluster = open_crossing_moves();
+    struct node *middle = cluster->nodes[1];
+    node_expect(cluster->nodes[2], "OK", "CLUSTER RESET HARD");
+    wait_until(20000, strstr(node_text(middle, "CLUSTER NODES"), "noaddr"));
+    node_expect(middle, "OK", "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
+}
+
 Test(reshard, replica_of_the_source_goes_on)
 {
     struct cluster *cluster = start_half_moved_slot("");
