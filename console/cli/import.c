@@ -465,8 +465,9 @@ static int import_copy_all(void *context)
     cli_print(cli, "%s copied (%s)", format_keys(&count, total.written),
         format_bytes(&size, total.bytes));
     if (total.existing.count > 0)
-        cli_print(cli, "; %s already existed and were skipped: %s",
-            format_count(&count, total.existing.count),
+        cli_print(cli,
+            "; %s already existed and were skipped, even if their values differ (%s): %s",
+            format_count(&count, total.existing.count), total.existing.names,
             import->was_restarted ? "the source has been restarted or replaced since the earlier "
                                     "import, so back up this cluster before you overwrite them"
                                   : "--replace overwrites them");
@@ -613,6 +614,12 @@ static int import_announce(struct import *import)
         cli_announce(cli, "%s", import->caveat.text);
     if (import->unreadable.text[0] != '\0')
         cli_announce(cli, "warning: %s", import->unreadable.text);
+    if (import->newer.text[0] != '\0')
+        cli_announce(cli, "warning: %s", import->newer.text);
+    if (!import->replace && cli->model->keys > 0)
+        cli_announce(cli,
+            "this cluster has %s; a key that already exists keeps its value, and isn't copied",
+            format_keys(&count, cli->model->keys));
     int code = cli_databases_check(&import->databases, cli);
     return code == CLI_DONE ? import_announce_room(import) : code;
 }

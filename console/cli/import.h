@@ -41,6 +41,7 @@ struct import {
     struct node_id named;    /* the node that the user has named, or its primary */
     struct error caveat;     /* for the plan: a replica that could not be checked; or empty */
     struct error unreadable; /* for the plan: keys that this cluster will refuse; or empty */
+    struct error newer;      /* the same for keys that it may refuse */
     struct buffer owners;    /* owned; text: which of them has which slots */
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */

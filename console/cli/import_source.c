@@ -438,6 +438,25 @@ static void import_check_field_expiry(struct import *import, const char *info)
     }
 }
 
+static void import_check_format(struct import *import)
+{
+    const struct model *model = import->cli->model;
+    struct model_figures source = { 0 };
+    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info = BYTES("");
+    redisReply *reply = import_ask_optional(import, argv, 2);
+    reply_text(reply, &info);
+    model_build_figures(&source, info);
+    freeReplyObject(reply);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const char *version = model->nodes[i]->figures.version;
+        if (model->nodes[i]->slot_count > 0 && !model_version_reads(version, source.version))
+            error_set(&import->newer,
+                "the source runs %s, so %s (%s) may refuse some of its values, such as streams. "
+                "Refused keys are listed at the end",
+                source.version, finding_node_name(model, i).text, version);
+    }
+}
+
 static void import_read_memory(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("memory") }, info;
@@ -480,6 +499,7 @@ static bool import_count_keys(struct import *import)
             import_check_field_expiry(import, text.data);
         }
         freeReplyObject(reply);
+        import_check_format(import);
         import_read_memory(import);
         import_compare_clock(import);
     }

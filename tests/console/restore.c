@@ -383,6 +383,23 @@ Test(console_restore, import_warns_of_field_expiry_that_valkey_cannot_read, VARI
     cr_expect_not(slotctl_printed("field expiry"), "%s", slotctl_output);
 }
 
+Test(console_restore, import_says_beforehand_which_keys_may_stay_behind, CASE_TEST)
+{
+    struct node *source = node_start_program(node_find_peer("valkey"), "");
+    setenv("SERVER", "redis-server", 1);
+    struct node *target = node_start_owner("");
+    const char *import = scratch_printf("-p %d import %s", node_port(target), node_address(source));
+    node_expect(source, "OK", "SET both theirs");
+    node_expect(target, "OK", "SET both ours");
+    cr_expect(slotctl("%s --dry-run", import) == 0 &&
+                  slotctl_printed("may refuse some of its values") &&
+                  slotctl_printed("keeps its value"),
+        "%s", slotctl_output);
+    cr_expect(
+        slotctl("%s --yes", import) == 0 && slotctl_printed("even if their values differ (both)"),
+        "%s", slotctl_output);
+}
+
 Test(console_restore, damaged_files_are_found_before_anything_is_written)
 {
     struct cluster *cluster = cluster_start(3, 0, "rdbcompression no\n%s", at_once);
