@@ -267,8 +267,8 @@ bool guard_check_take_over(
         ((!is_only_copy && !saves_more) || recovery.copy == RECOVERY_NO_COPY))
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,
-                         "%s. slotctl fix slots-not-served shows how to accept the loss of these "
-                         "slots",
+                         "%s. Run slotctl check to see whether they can be recovered. If not, "
+                         "slotctl fix slots-not-served shows how to accept the loss of these slots",
                          loss.text)
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
     /* If the primary answers, the node may be the last copy, whose takeover must not wait. */

@@ -118,7 +118,7 @@ enum room_answer step_room_ask(struct operation *operation, int64_t bytes,
     }
     if (room->is_known)
         error_set(why,
-            "the target is too close to its maxmemory for the next keys (about %s), and would "
+            "the target is too close to its maxmemory for the next keys (about %s), and may "
             "evict others. Raise its maxmemory before you continue",
             format_bytes(&size, bytes));
     else
