@@ -185,7 +185,10 @@ bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *n
 {
     bool is_recent = node->migrated_time != 0 &&
                      cluster->now - node->migrated_time < cluster->config.node_timeout;
-    return !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS) &&
+    /* A node that keeps sending its own messages is never suspected. */
+    bool is_overdue =
+        node->ping_sent != 0 && cluster->now - node->ping_sent > cluster->config.node_timeout;
+    return !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS) && !is_overdue &&
            (node->migrating_count > 0 ||
                (is_recent && (!node->is_slotd || epoch_has_granted_to(cluster, node))));
 }

@@ -395,6 +395,16 @@ Test(reshard, setslot_does_not_wait_for_a_target_without_an_address, CASE_TEST)
     node_expect(middle, "OK", "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
 }
 
+Test(reshard, setslot_stops_waiting_for_a_target_that_only_sends, CASE_TEST)
+{
+    struct cluster *cluster = open_crossing_moves();
+    struct node *middle = cluster->nodes[1], *target = cluster->nodes[2];
+    node_expect(target, "OK", "CONFIG SET cluster-ping-interval 100 cluster-announce-bus-port 1");
+    wait_until(20000, strstr(cluster_nodes_line(middle, target), "disconnected"));
+    node_expect(middle, "OK", "CONFIG SET cluster-node-timeout 1500");
+    node_expect(middle, "OK", "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
+}
+
 Test(reshard, replica_of_the_source_goes_on)
 {
     struct cluster *cluster = start_half_moved_slot("");
