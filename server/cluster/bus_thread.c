@@ -67,7 +67,7 @@ static struct {
     bool running, stopping;
     bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
-    struct task *later;              /* run at the next tick, or by `retry` */
+    struct task *later, **last_later; /* run in this order at the next tick, or by `retry` */
     struct event *retry; /* soon after a message, which may be the answer that they wait for */
     atomic_size_t link_memory;    /* bytes; read by any thread */
     atomic_bool has_unsaved_conf; /* read by any thread */
@@ -535,6 +535,7 @@ static void bus_thread_run_later_tasks(void)
 {
     struct task *later = bus_thread.later;
     bus_thread.later = NULL;
+    bus_thread.last_later = &bus_thread.later;
     while (later) {
         struct task *task = later;
         later = task->next;
@@ -619,8 +620,8 @@ void bus_thread_post_later(
     void (*fn)(struct cluster *cluster, int64_t now, void *arg), void (*done)(void *arg), void *arg)
 {
     struct task *task = bus_thread_create_task(fn, done, arg);
-    task->next = bus_thread.later;
-    bus_thread.later = task;
+    *bus_thread.last_later = task;
+    bus_thread.last_later = &task->next;
 }
 
 static void bus_thread_message_published(void)
@@ -760,6 +761,7 @@ bool bus_thread_open(struct store *store, const struct cluster_hooks *hooks, str
     slot_serving_open(store);
     bus_thread.hooks = hooks;
     bus_thread.last_task = &bus_thread.tasks;
+    bus_thread.last_later = &bus_thread.later;
     bus_thread.unix_start = clock_unix_ms();
     bus_thread.boot_start = clock_boot_ms();
     cluster_settings_watch(bus_thread_config_changed);

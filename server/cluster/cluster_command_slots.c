@@ -242,7 +242,8 @@ bool cluster_replicas_confirm(
             confirmation->needed += is_first;
             if (is_first && node->link->timed_ping_sent == cluster->now)
                 confirmation->since = cluster->now + 1; /* that PING preceded the message */
-            outgoing_ping(cluster, node->link, MESSAGE_PING);
+            if (is_first || node->ping_sent == 0)
+                outgoing_ping(cluster, node->link, MESSAGE_PING);
         }
     }
     return confirmed >= confirmation->needed || !node_is_primary(cluster->myself);

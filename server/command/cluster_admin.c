@@ -44,13 +44,14 @@ struct cluster_admin {
     /* SETSLOT with TIMEOUT; in ms. Without a limit, the timeout is INT64_MAX. */
     int64_t timeout, begun;
     struct cluster_confirmation confirmation;
-    uint32_t slot_orders; /* SETSLOT: cluster_admin_slot_orders of its slot when it first ran */
-    bool has_waited;
+    /* SETSLOT NODE for this node: whether an earlier try has found the slot importing, and the number of cancellations then. */
+    bool ends_import;
+    uint32_t cancellations;
 };
 
-/* Counts the CLUSTER SETSLOT commands for each slot, except those that assign it to this node.
- * Belongs to the bus thread. */
-static uint32_t cluster_admin_slot_orders[SLOT_COUNT];
+/* How often CLUSTER SETSLOT has closed each slot, or has assigned it to another node. Belongs to the
+ * bus thread. */
+static uint32_t cluster_admin_cancellations[SLOT_COUNT];
 
 static void cluster_admin_free(struct cluster_admin *job)
 {
@@ -400,15 +401,19 @@ static bool cluster_admin_takes_slot(const struct cluster_admin *job, const stru
 
 /* While the end of an import waits, an operator may take the move back. This node would then take
  * the slot without its keys. */
-static bool cluster_admin_check_order(struct cluster_admin *job)
+static bool cluster_admin_check_import(struct cluster_admin *job)
 {
-    uint32_t orders = cluster_admin_slot_orders[job->number];
-    if (job->has_waited && job->slot_orders != orders)
+    const struct cluster_view *view = current_view_hold();
+    bool is_importing = view->importing_from[job->number] != CLUSTER_NO_NODE,
+         is_mine = view->owner[job->number] == view->myself;
+    uint32_t cancellations = cluster_admin_cancellations[job->number];
+    current_view_release(view);
+    if (job->ends_import && (job->cancellations != cancellations || !(is_importing || is_mine)))
         return error_set(&job->error,
-            "ERR Another CLUSTER SETSLOT has changed slot %u while this command was waiting",
+            "ERR The import of slot %u was cancelled while this command was waiting",
             (unsigned)job->number);
-    job->slot_orders = orders;
-    job->has_waited = true;
+    job->ends_import |= is_importing;
+    job->cancellations = cancellations;
     return true;
 }
 
@@ -428,7 +433,7 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
     if (job->ok && cluster_admin_takes_slot(job, cluster))
-        job->ok = cluster_admin_check_order(job);
+        job->ok = cluster_admin_check_import(job);
     if (job->ok && job->choice == CLUSTER_SETSLOT_NODE &&
         cluster_admin_accepts_new_keys((unsigned)job->number) &&
         !cluster_admin_pause_writes(job, cluster))
@@ -436,10 +441,10 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
-    if (job->ok && !cluster_admin_takes_slot(job, cluster))
-        cluster_admin_slot_orders[job->number]++;
     job->opens_slot =
         job->choice == CLUSTER_SETSLOT_MIGRATING || job->choice == CLUSTER_SETSLOT_IMPORTING;
+    if (job->ok && !job->opens_slot && !cluster_admin_takes_slot(job, cluster))
+        cluster_admin_cancellations[job->number]++;
     if (job->ok && job->timeout > 0) {
         job->begun = now;
         job->run = cluster_admin_run_confirm;

@@ -371,7 +371,7 @@ static int64_t read_current_epoch(struct node *node)
     return info_number(node_text(node, "CLUSTER INFO"), "cluster_current_epoch");
 }
 
-Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TEST)
+static void interrupt_waiting_setslot(const char *command, const char *expected)
 {
     struct cluster *cluster = open_crossing_moves();
     struct node *middle = cluster->nodes[1];
@@ -381,9 +381,19 @@ Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TE
     client_queue(waiting, "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
     client_flush(waiting);
     wait_until(20000, read_current_epoch(middle) > epoch);
-    node_expect(middle, "OK", "CLUSTER SETSLOT 5 STABLE");
-    client_expect_next(waiting, "-ERR Another CLUSTER SETSLOT has changed slot 5*");
+    node_expect(middle, "OK", command, node_id(cluster->nodes[0]));
+    node_resume(cluster->nodes[2]);
+    client_expect_next(waiting, expected);
     client_close(waiting);
+}
+
+Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TEST)
+{
+    static const char cancelled[] = "-ERR The import of slot 5 was cancelled*";
+    interrupt_waiting_setslot("CLUSTER SETSLOT 5 STABLE", cancelled);
+    interrupt_waiting_setslot("CLUSTER SETSLOT 5 NODE %s", cancelled);
+    interrupt_waiting_setslot("CLUSTER RESET SOFT", cancelled);
+    interrupt_waiting_setslot("CLUSTER SETSLOT 5 IMPORTING %s", "OK");
 }
 
 Test(reshard, setslot_does_not_wait_for_a_target_without_an_address, CASE_TEST)
