@@ -124,7 +124,8 @@ static void findings_advise_on_leftovers(
     finding_advise(finding,
         "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
         "the merge stops at a key whose value differs. To discard it, run %s on %s for each %s, "
-        "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost. "
+        "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost, "
+        "and so are its values if they are newer, which equal numbers of keys don't rule out. "
         "Use only the slots of this finding, which slotctl check --json lists in full: other open "
         "slots may have the only copy of their keys",
         counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,
@@ -298,7 +299,7 @@ static void findings_find_open(
 
 static const char findings_discard_advice[] =
     "run CLUSTER SETSLOT SLOT IMPORTING OWNER-ID on that node, then ASKING and DEL for each key, "
-    "and finally slotctl fix; keys that exist only in the copy will be lost";
+    "and finally slotctl fix; keys and newer values that exist only in the copy will be lost";
 
 /* For a former replica. Unlike leftovers, its slots appear neither in INFO nor in CLUSTER NODES. */
 static void findings_advise_on_old_copy(
