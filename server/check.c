@@ -154,10 +154,12 @@ static bool check_print_loss(int fd, const struct aof_check *check, struct error
         return error_set(error, "cannot read the rest of the file: %s", strerror(errno));
     int64_t lost = aof_damage_count_commands((struct bytes){ data + valid, size - valid });
     munmap(data, size);
-    printf("Truncating the file at offset %zu keeps %lld command%s, and loses the last %zu bytes "
-           "with about %lld command%s.\n",
-        valid, (long long)check->commands, check_plural(check->commands), size - valid,
-        (long long)lost, check_plural(lost));
+    printf("Truncating the file at offset %zu keeps %lld command%s, and loses the last %zu bytes",
+        valid, (long long)check->commands, check_plural(check->commands), size - valid);
+    if (lost > 0)
+        printf(" with about %lld command%s.\n", (long long)lost, check_plural(lost));
+    else
+        printf(". They can't be read as commands, but may still contain data.\n");
     return true;
 }
 

@@ -162,7 +162,8 @@ static bool findings_advise_on_old_id(struct finding *finding, const struct mode
         if (!slot_set_has(finding->slots, s))
             continue;
         second = model->slots[s].second_owner;
-        if (second == MODEL_NOBODY ||
+        /* A node that has lost its nodes.conf claims the slots of its keys, and knows nobody. */
+        if (second == MODEL_NOBODY || model->nodes[second]->view.line_count <= 1 ||
             model_opinion(model, second, old, &age) != MODEL_THINKS_NOTHING)
             return false;
     }

@@ -211,23 +211,23 @@ struct finding_text recovery_describe_loss(
     const struct model *model, int primary, const struct recovery *recovery)
 {
     static const char *const losses[] = {
-        [RECOVERY_NO_COPY] = "the keys of %s are lost",
-        [RECOVERY_OLD_COPY] = "more recent writes to %s are lost",
-        [RECOVERY_FULL_COPY] = "at most the last writes to %s are lost",
+        [RECOVERY_NO_COPY] = "the keys of %s would be lost",
+        [RECOVERY_OLD_COPY] = "more recent writes to %s would be lost",
+        [RECOVERY_FULL_COPY] = "at most the last writes to %s would be lost",
     };
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
     char loss[240];
     text_print(loss, sizeof loss,
         recovery->undoes_writes
-            ? "all writes that %s has accepted since the replica was last connected are lost"
+            ? "all writes that %s has accepted since the replica was last connected would be lost"
         : recovery->copy != RECOVERY_NO_COPY && recovery->diverged != NULL
-            ? "any data that exists only on that replica or on %s is lost"
+            ? "any data that exists only on that replica or on %s would be lost"
             : losses[recovery->copy],
         name.text);
     if (recovery->copy == RECOVERY_FULL_COPY && recovery->lost_has_more &&
         !recovery->undoes_writes && recovery->diverged == NULL)
-        text_print(loss, sizeof loss, "any data that exists only on %s or on %s is lost",
+        text_print(loss, sizeof loss, "any data that exists only on %s or on %s would be lost",
             finding_node_name(model, recovery->lost_replica).text, name.text);
     struct format keys;
     if (recovery->undoes_writes && finding_has_figures(model->nodes[primary]))
@@ -236,7 +236,7 @@ struct finding_text recovery_describe_loss(
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY && recovery->copy == RECOVERY_FULL_COPY && !recovery->undoes_writes)
         text_print(loss, sizeof loss,
-            "the last writes to %s are lost, as are all writes to %s if it has been elected",
+            "the last writes to %s would be lost, as would all writes to %s if it has been elected",
             name.text, finding_node_name(model, rival).text);
     bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
     text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,

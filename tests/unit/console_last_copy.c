@@ -223,8 +223,8 @@ Test(console_last_copy, a_last_copy_takes_over_late_only_if_its_primary_is_still
         fake_cluster_update(model);
         cr_assert(plan_failover(model, request.node, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s",
             error.text);
-        expect_plan_refused(
-            plan_failover_check_consent(model, &plan, &error), &error, "last connected are lost");
+        expect_plan_refused(plan_failover_check_consent(model, &plan, &error), &error,
+            "last connected would be lost");
         plan_free(&plan);
     }
 }

@@ -317,7 +317,7 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
     cr_expect_eq(recovery.copy, RECOVERY_NO_COPY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     cr_expect_str_eq(loss.text, "7004 still has the keys of another shard, because it has not "
-                                "synchronized yet; the keys of 7001 are lost");
+                                "synchronized yet; the keys of 7001 would be lost");
 
     model->nodes[recovery.replica]->figures.link_up = true;
     model->nodes[primary]->contact = MODEL_OTHER_NODE;
