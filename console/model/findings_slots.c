@@ -420,7 +420,12 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     if (findings_advise_on_old_id(finding, model, owner))
         return;
     struct address address = model_node_shown_address(model->nodes[second]);
-    if (is_unknown && !forgotten) /* it can't give slots to a node that it doesn't know */
+    if (model->nodes[owner]->address.port == 0 && model->nodes[second]->view.line_count == 1)
+        finding_advise(finding,
+            "%s has probably lost its nodes.conf: follow the advice for the slots that are not "
+            "served",
+            finding_node_name(model, second).text);
+    else if (is_unknown && !forgotten) /* it can't give slots to a node that it doesn't know */
         finding_advise(finding,
             "%s has forgotten the owner of these slots, so its data may be stale. Keep clients "
             "away from it, and back it up: redis-cli -h %s -p %u --rdb FILE. Then run CLUSTER MEET "

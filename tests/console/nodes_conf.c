@@ -68,6 +68,21 @@ static void nodes_without_nodes_conf_are_added_again(void)
 
 TEST_BOTH(console_nodes_conf, nodes_without_nodes_conf_are_added_again, VARIANT_TEST)
 
+/* The node claims the slots of its keys, but doesn't serve them for the cluster. */
+Test(console_nodes_conf, nobody_is_told_to_forget_a_primary_without_nodes_conf, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "appendonly yes\n");
+    struct node *primary = cluster->nodes[0];
+    int port = node_port(cluster_replica_of(cluster, primary));
+    cluster_fill(cluster, "key:", 50);
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    node_kill(cluster->nodes[1]);
+    add_again(port, "slots-not-served", "problem", restart_without_nodes_conf(primary), primary);
+    cr_expect(
+        slotctl_printed("has probably lost its nodes.conf") && !slotctl_printed("CLUSTER FORGET"),
+        "%s", slotctl_output);
+}
+
 /* The replica has not been able to log in since its own restart. */
 Test(
     console_nodes_conf, a_primary_without_nodes_conf_is_not_replaced_by_an_older_copy, VARIANT_TEST)
