@@ -181,16 +181,18 @@ static bool epoch_has_granted_to(const struct cluster *cluster, const struct clu
     return false;
 }
 
+/* A node that keeps sending its own messages is never suspected, so the wait has its own limit. A
+ * crash is detected sooner, but others may not have passed on a claim to granted slots by then. */
 bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node)
 {
-    bool is_recent = node->migrated_time != 0 &&
-                     cluster->now - node->migrated_time < cluster->config.node_timeout;
-    /* A node that keeps sending its own messages is never suspected. */
-    bool is_overdue =
-        node->ping_sent != 0 && cluster->now - node->ping_sent > cluster->config.node_timeout;
-    return !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS) && !is_overdue &&
-           (node->migrating_count > 0 ||
-               (is_recent && (!node->is_slotd || epoch_has_granted_to(cluster, node))));
+    int64_t oldest = cluster->now - cluster->config.node_timeout;
+    bool is_recent = node->migrated_time != 0 && node->migrated_time > oldest;
+    if (node_has(node, NODE_NO_ADDRESS) || (node->ping_sent != 0 && node->ping_sent < oldest))
+        return false;
+    if (!node_has(node, NODE_PFAIL | NODE_FAIL) &&
+        (node->migrating_count > 0 || (is_recent && !node->is_slotd)))
+        return true;
+    return is_recent && epoch_has_granted_to(cluster, node);
 }
 
 static bool epoch_has_target(const struct cluster *cluster, bool only_foreign)
@@ -231,8 +233,15 @@ bool epoch_must_rise(const struct cluster *cluster, uint64_t rival)
 
 bool epoch_prepare(struct cluster *cluster, uint64_t rival)
 {
+    enum { RETRY_MAX_MS = 3 * CLUSTER_TICK };
     bool is_ready = true;
-    if (epoch_has_target(cluster, false) && !epoch_is_announced(cluster, rival)) {
+    /* While others take epochs quickly, each announcement is outdated before its answers arrive.
+     * For slotd targets, which defend their slots, those answers are enough. */
+    bool keeps_answers = cluster->now - cluster->epoch_wanted_time <= RETRY_MAX_MS &&
+                         !epoch_has_target(cluster, true);
+    bool is_outdated = !epoch_is_announced(cluster, rival);
+    if (epoch_has_target(cluster, false) && is_outdated && !keeps_answers) {
+        is_outdated = false;
         cluster->announced_epoch = cluster->current_epoch = epoch_for_claim(cluster);
         cluster->announced_time = cluster->now;
         cluster_changed_saved(cluster);
@@ -245,18 +254,16 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival)
         if (link_is_up(node) && node->ping_sent == 0)
             outgoing_ping(cluster, node->link, MESSAGE_PING);
     }
+    cluster->epoch_wanted_time = is_ready ? 0 : cluster->now;
+    cluster->prepared_epoch = is_outdated || !epoch_has_target(cluster, false)
+                                  ? epoch_for_claim(cluster)
+                                  : cluster->announced_epoch;
     return is_ready;
-}
-
-static void epoch_claim_prepared(struct cluster *cluster)
-{
-    epoch_claim(cluster,
-        epoch_has_target(cluster, false) ? cluster->announced_epoch : epoch_for_claim(cluster));
 }
 
 void epoch_take_prepared(struct cluster *cluster)
 {
-    epoch_claim_prepared(cluster);
+    epoch_claim(cluster, cluster->prepared_epoch);
     epoch_log_new(cluster);
 }
 
@@ -271,7 +278,7 @@ void epoch_resolve_collision(
         memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0 || !lease_is_held(cluster) ||
         !epoch_prepare(cluster, myself->config_epoch))
         return;
-    epoch_claim_prepared(cluster);
+    epoch_claim(cluster, cluster->prepared_epoch);
     cluster_log(cluster, LOG_VERBOSE,
         "WARNING: configEpoch collision with node %s. configEpoch set to %" PRIu64,
         node_label(sender).text, myself->config_epoch);

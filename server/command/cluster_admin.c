@@ -44,7 +44,8 @@ struct cluster_admin {
     /* SETSLOT with TIMEOUT; in ms. Without a limit, the timeout is INT64_MAX. */
     int64_t timeout, begun;
     struct cluster_confirmation confirmation;
-    /* SETSLOT NODE for this node: whether an earlier try has found the slot importing, and the number of cancellations then. */
+    /* SETSLOT NODE for this node: whether an earlier try has found the slot importing, and the
+     * number of cancellations then. */
     bool ends_import;
     uint32_t cancellations;
 };

@@ -309,8 +309,8 @@ static void move_until(struct cluster *cluster, int from, int to, int state)
 }
 
 /* The number of the only node that accepts writes to the slot, once no job runs and the other shard
- * has none of its keys except as leftovers; otherwise -1. Nodes 0 and 3 can both remain primaries: see "What is
- * missing" in server/migration/README.md. */
+ * has none of its keys except as leftovers; otherwise -1. Nodes 0 and 3 can both remain primaries:
+ * see "What is missing" in server/migration/README.md. */
 static int find_settled_owner(struct cluster *cluster)
 {
     int owner = -1, owners = 0;

@@ -505,9 +505,9 @@ Test(handover, outranked_claim_after_setslot_survives_the_target)
     }
 }
 
-/* Only the source misses the claim of the target, which then hangs. A new epoch of the source would
+/* Only the source misses the claim of the target, which then fails. A new epoch of the source would
  * make the others drop that claim before they have passed it on. */
-Test(handover, source_ends_no_import_while_its_target_is_silent)
+static void end_import_after_target_fails(void (*fail)(struct sim *, unsigned))
 {
     enum { SLOT = SLOT_COUNT - 1, SUCCESSOR = 1 + PRIMARIES };
     struct sim *sim = create_cluster(PRIMARIES);
@@ -517,7 +517,7 @@ Test(handover, source_ends_no_import_while_its_target_is_silent)
     sim_cut(sim, 1, 0, true);
     cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
     sim_run(sim, STEP);
-    sim_pause(sim, 1);
+    fail(sim, 1);
     sim_cluster(sim, 0)->current_epoch += 10;
     for (int ms = 0; !sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, NULL); ms += STEP) {
         cr_assert_lt(ms, 2 * TIMEOUT);
@@ -525,6 +525,36 @@ Test(handover, source_ends_no_import_while_its_target_is_silent)
     }
     sim_run(sim, 3 * TIMEOUT);
     cr_expect_eq(sim_cluster(sim, 0)->slots.owner[move.slot], sim_node_seen_by(sim, 0, SUCCESSOR));
+    sim_free(sim);
+}
+
+Test(handover, source_ends_no_import_while_its_target_is_silent)
+{
+    end_import_after_target_fails(sim_pause);
+}
+
+static void crash_and_be_suspected(struct sim *sim, unsigned node)
+{
+    sim_node_seen_by(sim, 0, node)->flags |= NODE_PFAIL;
+    sim_kill(sim, node);
+}
+
+Test(handover, source_ends_no_import_right_after_its_target_has_crashed)
+{
+    end_import_after_target_fails(crash_and_be_suspected);
+}
+
+Test(handover, import_ends_while_other_nodes_keep_raising_the_epoch)
+{
+    enum { SLOT = SLOT_COUNT - 1 };
+    struct sim *sim = create_cluster(PRIMARIES);
+    cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 1, NULL));
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, NULL));
+    for (int ms = 0; !sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, NULL); ms += STEP) {
+        cr_assert_lt(ms, TIMEOUT);
+        sim_cluster(sim, 0)->current_epoch += 20;
+        sim_run(sim, STEP);
+    }
     sim_free(sim);
 }
 
