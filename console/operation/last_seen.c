@@ -92,12 +92,15 @@ static bool last_seen_is_current(const struct model *model, int index)
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
     struct model_last_seen now = lost_keys_summarize(model, index);
-    /* A last copy counts only if it was seen as recently as its primary. */
-    return !now.is_split && !seen->is_split && strcmp(seen->run_id, node->run_id) == 0 &&
-           seen->saving == model_node_saving(node) && seen->saved_at == figures->saved_at &&
+    const struct model_node *owner = lost_keys_find_slot_owner(model, index);
+    /* A last copy counts only if it was seen as recently as its primary, which may already answer
+     * while it still counts as failed. */
+    return !now.is_split && !seen->is_split &&
+           (owner == node || owner->contact != MODEL_ANSWERED) &&
+           strcmp(seen->run_id, node->run_id) == 0 && seen->saving == model_node_saving(node) &&
+           seen->saved_at == figures->saved_at &&
            seen->had_surplus == last_seen_has_surplus(model, node) &&
-           strcmp(seen->replid, figures->replid) == 0 &&
-           lost_keys_has_same_slots(seen, lost_keys_find_slot_owner(model, index)) &&
+           strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
            seen->highest_database == capacity_highest_database(node) &&
            llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
            llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&

@@ -947,6 +947,32 @@ Test(loss_reports, a_drained_shard_that_has_joined_unseen_data_has_lost_nothing,
     check_takeover_by_a_drained_shard(false);
 }
 
+/* Redis keeps a primary marked as failed for a while after it has returned. */
+Test(loss_reports, a_last_copy_is_remembered_while_its_primary_still_counts_as_failed, CASE_TEST)
+{
+    struct cluster *shards = cluster_start_mixed(
+        077, 3, 1, "save \"\"\nrepl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct node *primary = shards->nodes[0], *replica = cluster_replica_of(shards, primary);
+    int port = node_port(shards->nodes[1]);
+    cluster_fill(shards, "{b}", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_kill(primary);
+    for (int i = 1; i < shards->count; i++)
+        wait_until(30000, cluster_sees(shards->nodes[i], primary, "fail"));
+    for (int i = 1; i < shards->count; i++)
+        node_expect(shards->nodes[i], "OK", "CONFIG SET cluster-node-timeout 60000");
+    slotctl("-p %d check", port);
+    node_restart(primary);
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "CONFIG SET masteruser default");
+    wait_until(20000, node_in_sync(replica, primary) && node_integer(replica, "DBSIZE") == 0);
+    for (int i = 1; i < shards->count; i++)
+        node_expect(shards->nodes[i], "OK", "CONFIG SET cluster-node-timeout 1000");
+    wait_until(
+        20000, slotctl("-p %d check", port) != 0 && slotctl_printed("has lost 100 of 100 keys"));
+}
+
 Test(loss_reports, slots_stay_while_a_stopped_replica_may_have_their_keys, CASE_TEST)
 {
     struct cluster *shards = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
