@@ -361,11 +361,11 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
 /* False: the command has failed. */
 static bool cli_plan_count(struct cli *cli, struct plan *plan)
 {
-    struct slot_set moved;
-    plan_moved_slots(plan, &moved);
-    if (slot_set_is_empty(&moved))
+    struct slot_set measured;
+    plan_slots_to_measure(plan, cli->model, &measured);
+    if (slot_set_is_empty(&measured))
         return true;
-    cli_count_keys(cli, &moved, true);
+    cli_count_keys(cli, &measured, true);
     if (plan_update_figures(plan, cli->model))
         return true;
     cli_fail(cli, CLI_PROBLEM,

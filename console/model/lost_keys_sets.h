@@ -14,8 +14,9 @@ struct lost_keys_sets {
 bool lost_keys_stands_in(const struct model *model, int index);
 /* The index of the set with this replication ID; sets->count if there is none. */
 unsigned lost_keys_find_history(const struct lost_keys_sets *sets, const char *replid);
-/* Whether the primary is the process that was seen, or that the replica had followed. If it has been
- * promoted from another replication history, a full sync may have replaced the keys that were seen. */
+/* Whether the primary is the process that was seen, or that the replica had followed. If it has
+ * been promoted from another replication history, a full sync may have replaced the keys that were
+ * seen. */
 bool lost_keys_is_same_process(const struct model_last_seen *seen, const struct model_node *node);
 /* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
  * and has not been a replica since, all its keys are new. A node from outside the shard may have

@@ -277,6 +277,10 @@ bool plan_repair_needs_keys(const struct finding *finding);
 /* Why REPAIR_MEET may not last, and what to do then. */
 extern const char plan_repair_meet_caveat[];
 
+/* The slots whose keys and bytes plan_update_figures needs: those that move, and the others of a
+ * source whose data could make its target evict keys. */
+void plan_slots_to_measure(
+    const struct plan *plan, const struct model *model, struct slot_set *slots);
 /* Sets the keys and bytes of all slots that move, the duration and the method, from the last count
  * (key_count.h). Returns false if the source or target of a move has left the cluster. */
 bool plan_update_figures(struct plan *plan, const struct model *model);

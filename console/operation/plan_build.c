@@ -401,17 +401,38 @@ static bool plan_build_is_full_source(const struct plan *plan, const struct mode
     return false;
 }
 
-/* How many of the source's bytes may be large values that the sample of these slots has missed. The
- * keys of a node take more memory than MEMORY USAGE reports, and so do its connections. */
+void plan_slots_to_measure(
+    const struct plan *plan, const struct model *model, struct slot_set *slots)
+{
+    plan_moved_slots(plan, slots);
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        if (move.from == MODEL_NOBODY || move.to == MODEL_NOBODY)
+            continue;
+        const struct model_node *from = model->nodes[move.from], *to = model->nodes[move.to];
+        if (capacity_find_room(to, PLAN_BUILD_MOVE_BYTES, false) == CAPACITY_HAS_ROOM &&
+            capacity_find_room(to, from->figures.dataset, from->figures.expires > 0) ==
+                CAPACITY_EVICTS)
+            slot_set_add_all(slots, &from->slots);
+    }
+}
+
+/* How many of the source's bytes may be large values that the sample of these slots has missed; 0
+ * unless all its slots were measured. The keys of a node take more memory than MEMORY USAGE reports,
+ * and so do its connections. */
 static int64_t plan_build_count_unexplained(
-    const struct model *model, const struct plan_step *step, const struct model_figures *from)
+    const struct model *model, const struct plan_step *step, const struct model_node *from)
 {
     enum { OVERHEAD_BYTES = 4 * 1024 * 1024 };
-    if (step->keys <= 0 || step->bytes < 0 ||
-        !slot_set_overlaps(step->slots, &model->slots_sampled))
+    double rest = (double)from->figures.dataset;
+    if (!slot_set_overlaps(step->slots, &model->slots_sampled))
         return 0;
-    double explained = 2 * (double)step->bytes / (double)step->keys * (double)from->keys;
-    double rest = (double)from->dataset - explained;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (!slot_set_has(&from->slots, s) || model->slot_keys[s] == 0)
+            continue;
+        if (model->slot_bytes[s] == MODEL_KEYS_UNKNOWN)
+            return 0;
+        rest -= 2 * (double)model->slot_bytes[s] + (double)capacity_slot_overhead(from);
+    }
     return rest > OVERHEAD_BYTES ? (int64_t)rest : 0;
 }
 
@@ -431,7 +452,8 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         bool is_guessed = move.step->is_average ||
                           (model->nodes[move.from]->refuses_samples && move.step->keys > 0);
         bool may_have_all = is_guessed && from->keys > 0 && from->dataset > 0;
-        int64_t unexplained = plan_build_count_unexplained(model, move.step, from);
+        int64_t unexplained =
+            plan_build_count_unexplained(model, move.step, model->nodes[move.from]);
         arrival.bytes +=
             may_have_all ? from->dataset : plan_build_step_bytes(move.step, from) + unexplained;
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)

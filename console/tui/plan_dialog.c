@@ -432,11 +432,11 @@ void plan_dialog_open(struct tui *tui, const char *title, plan_dialog_planner *m
         plan_dialog_close(tui, dialog);
         return;
     }
-    struct slot_set moved;
-    plan_moved_slots(&dialog->plan, &moved);
-    dialog->counting = !slot_set_is_empty(&moved);
+    struct slot_set measured;
+    plan_slots_to_measure(&dialog->plan, tui->model, &measured);
+    dialog->counting = !slot_set_is_empty(&measured);
     if (dialog->counting)
-        key_counter_request_bytes(tui->key_counter, &moved, PLAN_COUNT_AGE_MS);
+        key_counter_request_bytes(tui->key_counter, &measured, PLAN_COUNT_AGE_MS);
     tui_open_dialog(tui, &plan_dialog_view, dialog);
 }
 

@@ -318,14 +318,16 @@ static void a_large_value_outside_the_sample_may_be_in_the_move(void)
     struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     int port = node_port(target);
-    cluster_fill(cluster, "{06S}", 2000);
+    cluster_fill(cluster, "{b}", 20000);
+    for (int i = 0; i < 1000; i++)
+        node_expect(source, "*", "SETRANGE {06S}%d 1000 x", i);
     node_expect(source, "20000001", "SETRANGE {06S}large 20000000 x");
     leave_room(target, 8000000);
     cr_expect(slotctl("-p %d --yes reshard --to %d --range 0", port, port) == 1 &&
                   slotctl_printed("the plan was not run"),
         "%s", slotctl_output);
     node_expect(source, "1", "DEL {06S}large");
-    wait_until(20000, node_info_number(source, "used_memory_dataset") < 4000000);
+    node_expect(source, "20000001", "SETRANGE f 20000000 x"); /* alone in its slot */
     cr_expect_eq(
         slotctl("-p %d --yes reshard --to %d --range 0", port, port), 0, "%s", slotctl_output);
 }
