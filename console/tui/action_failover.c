@@ -77,7 +77,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     static const char *const mode_texts[] = {
         [PLAN_FAILOVER_PLAIN] = "Fail over: the primary hands over, no write is lost",
         [PLAN_FAILOVER_FORCE] = "Force: don't wait for the primary; its last writes may be lost",
-        [PLAN_FAILOVER_TAKEOVER] = "Take over without a vote: only if most primaries are down",
+        [PLAN_FAILOVER_TAKEOVER] = "Take over without a vote: for a lost majority or a last copy",
     };
     struct plan plan = { 0 };
     if (!action_failover_plan(tui->model, node, (int)mode | ACCEPTS_LOSS, &plan, error))
