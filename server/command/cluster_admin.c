@@ -407,9 +407,13 @@ static bool cluster_admin_check_import(struct cluster_admin *job)
     const struct cluster_view *view = current_view_hold();
     bool is_importing = view->importing_from[job->number] != CLUSTER_NO_NODE,
          is_mine = view->owner[job->number] == view->myself;
+    /* A source that has given away its last slot becomes a replica, which leaves the slot without
+     * an owner. */
+    bool is_released = view->owner[job->number] == CLUSTER_NO_NODE && view->node_count > 1;
     uint32_t cancellations = cluster_admin_cancellations[job->number];
     current_view_release(view);
-    if (job->ends_import && (job->cancellations != cancellations || !(is_importing || is_mine)))
+    if (job->ends_import &&
+        (job->cancellations != cancellations || !(is_importing || is_mine || is_released)))
         return error_set(&job->error,
             "ERR The import of slot %u was cancelled while this command was waiting",
             (unsigned)job->number);

@@ -396,6 +396,25 @@ Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TE
     interrupt_waiting_setslot("CLUSTER SETSLOT 5 IMPORTING %s", "OK");
 }
 
+Test(
+    reshard, a_waiting_setslot_takes_the_last_slot_of_a_source_that_has_become_a_replica, CASE_TEST)
+{
+    struct cluster *cluster = open_crossing_moves();
+    struct node *source = cluster->nodes[0], *middle = cluster->nodes[1];
+    struct client *waiting = client_open(node_port(middle));
+    int64_t epoch = read_current_epoch(middle);
+    node_expect(source, "OK", "CLUSTER DELSLOTSRANGE 0 4 6 5460");
+    node_pause(cluster->nodes[2]);
+    client_queue(waiting, "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
+    client_flush(waiting);
+    wait_until(20000, read_current_epoch(middle) > epoch);
+    node_expect(source, "OK", "CLUSTER SETSLOT 5 NODE %s", node_id(middle));
+    wait_until(20000, cluster_sees(middle, source, "slave"));
+    node_resume(cluster->nodes[2]);
+    client_expect_next(waiting, "OK");
+    client_close(waiting);
+}
+
 Test(reshard, setslot_does_not_wait_for_a_target_without_an_address, CASE_TEST)
 {
     struct cluster *cluster = open_crossing_moves();
