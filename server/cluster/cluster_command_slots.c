@@ -2,6 +2,7 @@
  * them. */
 #include "server/cluster/cluster_command.h"
 #include "server/cluster/cluster_state.h"
+#include "server/cluster/epoch.h"
 #include "server/cluster/outgoing.h"
 
 static bool cluster_check_ranges(struct cluster *cluster, const struct cluster_range *ranges,
@@ -104,6 +105,8 @@ static bool cluster_setslot_migrating(const struct setslot *set)
             "ERR Hash slot %u is already migrating to %s. Finish that migration first, or cancel "
             "it with CLUSTER SETSLOT %u STABLE if that node has no keys in the slot",
             set->slot, target->id.text, set->slot);
+    if (!epoch_tell_target(cluster, node))
+        return error_set(set->error, "%s", "");
     slot_set_remove(&node->taken, set->slot); /* its next claim is a new one */
     ownership_set_migrating(cluster, set->slot, node);
     return true;

@@ -41,6 +41,8 @@ struct cluster {
     struct withdrawal withdrawal;
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
+    int64_t resumed_time;     /* the first tick after this process was last stopped or suspended */
+    int64_t claimed_time;     /* when this node last took an epoch without an election */
     uint64_t announced_epoch; /* that this node intends to take: see epoch.c; 0: none */
     int64_t announced_time;   /* when it became the current epoch */
     int64_t

@@ -34,6 +34,7 @@
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"
+#include "server/cluster/failure.h"
 #include "server/cluster/outgoing.h"
 
 #include <inttypes.h>
@@ -140,6 +141,7 @@ bool epoch_is_known(struct cluster *cluster, uint64_t epoch)
 static void epoch_claim(struct cluster *cluster, uint64_t epoch)
 {
     cluster->myself->config_epoch = epoch;
+    cluster->claimed_time = cluster->now;
     if (cluster->current_epoch < epoch)
         cluster->current_epoch = epoch;
     cluster_changed_synced(cluster);
@@ -185,9 +187,10 @@ static bool epoch_has_granted_to(const struct cluster *cluster, const struct clu
  * crash is detected sooner, but others may not have passed on a claim to granted slots by then. */
 bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node)
 {
-    int64_t oldest = cluster->now - cluster->config.node_timeout;
-    bool is_recent = node->migrated_time != 0 && node->migrated_time > oldest;
-    if (node_has(node, NODE_NO_ADDRESS) || (node->ping_sent != 0 && node->ping_sent < oldest))
+    bool is_recent = node->migrated_time != 0 &&
+                     cluster->now - node->migrated_time < cluster->config.node_timeout;
+    if (node_has(node, NODE_MYSELF | NODE_NO_ADDRESS) ||
+        failure_has_timed_out(cluster, node->ping_sent))
         return false;
     if (!node_has(node, NODE_PFAIL | NODE_FAIL) &&
         (node->migrating_count > 0 || (is_recent && !node->is_slotd)))
@@ -217,10 +220,12 @@ static bool epoch_is_announced(const struct cluster *cluster, uint64_t rival)
            epoch <= cluster->current_epoch && epoch + BEHIND_MAX > cluster->current_epoch;
 }
 
-/* A node that has been reset answers without adopting the epoch. */
+/* A node that has been reset answers without adopting the epoch. The answers of a busy slotd node
+ * may all be overtaken by its newer messages, and then don't count. */
 static bool epoch_has_answered(const struct cluster *cluster, const struct cluster_node *node)
 {
     return node->answered > cluster->announced_time ||
+           (node->is_slotd && failure_has_timed_out(cluster, cluster->announced_time)) ||
            (node->answered == cluster->announced_time &&
                node->current_epoch >= cluster->announced_epoch);
 }
@@ -254,11 +259,24 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival)
         if (link_is_up(node) && node->ping_sent == 0)
             outgoing_ping(cluster, node->link, MESSAGE_PING);
     }
+    bool has_announced = cluster->epoch_wanted_time != 0 || epoch_has_target(cluster, false);
+    cluster->prepared_epoch =
+        has_announced && !is_outdated ? cluster->announced_epoch : epoch_for_claim(cluster);
     cluster->epoch_wanted_time = is_ready ? 0 : cluster->now;
-    cluster->prepared_epoch = is_outdated || !epoch_has_target(cluster, false)
-                                  ? epoch_for_claim(cluster)
-                                  : cluster->announced_epoch;
     return is_ready;
+}
+
+bool epoch_tell_target(struct cluster *cluster, struct cluster_node *node)
+{
+    if (node->is_slotd || cluster->claimed_time == 0 ||
+        node->current_epoch >= cluster->myself->config_epoch ||
+        node->answered > cluster->claimed_time || !link_is_up(node) ||
+        node_has(node, NODE_PFAIL | NODE_FAIL) ||
+        failure_has_timed_out(cluster, cluster->claimed_time))
+        return true;
+    if (node->ping_sent == 0)
+        outgoing_ping(cluster, node->link, MESSAGE_PING);
+    return false;
 }
 
 void epoch_take_prepared(struct cluster *cluster)

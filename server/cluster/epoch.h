@@ -38,6 +38,11 @@ bool epoch_prepare(struct cluster *cluster, uint64_t rival);
 /* Takes it. epoch_prepare() must have returned true during the same input. */
 void epoch_take_prepared(struct cluster *cluster);
 
+/* Whether a slot may begin to move to this node now. Redis and Valkey must first have heard of this
+ * node's last epoch, or they would take the slot with a lower one. If not, the node is pinged: ask
+ * again later. */
+bool epoch_tell_target(struct cluster *cluster, struct cluster_node *node);
+
 /* Two primaries have one config epoch: the one with the smaller ID takes a new one. */
 void epoch_resolve_collision(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);

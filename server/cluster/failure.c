@@ -82,12 +82,26 @@ static int64_t failure_get_silence(const struct cluster *cluster, const struct c
     return ping < data ? ping : data;
 }
 
+static bool failure_has_stood_still(const struct cluster *cluster)
+{
+    return cluster->now - cluster->tick_time > cluster->config.node_timeout / 2 + CLUSTER_TICK;
+}
+
+bool failure_has_timed_out(const struct cluster *cluster, int64_t since)
+{
+    int64_t oldest = cluster->now - cluster->config.node_timeout;
+    return since != 0 && since < oldest && cluster->resumed_time < oldest &&
+           !failure_has_stood_still(cluster);
+}
+
 void failure_excuse_silence(struct cluster *cluster)
 {
     int64_t last_tick = cluster->tick_time;
+    bool has_stood_still = failure_has_stood_still(cluster);
     cluster->tick_time = cluster->now;
-    if (cluster->now - last_tick <= cluster->config.node_timeout / 2 + CLUSTER_TICK)
+    if (!has_stood_still)
         return;
+    cluster->resumed_time = cluster->now;
     if (last_tick != 0)
         health_excuse_standstill(cluster, last_tick);
     for (size_t i = 0; i < cluster->nodes.count; i++)

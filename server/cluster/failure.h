@@ -11,6 +11,8 @@ struct cluster;
 /* If this process was stalled before the current tick, the silence of all nodes counts from now
  * on. */
 void failure_excuse_silence(struct cluster *cluster);
+/* Whether this process has been running for a node timeout since that time; 0: no time is set. */
+bool failure_has_timed_out(const struct cluster *cluster, int64_t since);
 /* Suspects the nodes that have not answered for the node timeout. */
 void failure_tick(struct cluster *cluster);
 /* Flags the node PFAIL, and FAIL if a majority suspects it too. */

@@ -249,6 +249,23 @@ Test(mixed, a_new_epoch_is_announced_to_the_target_of_a_move, CASE_TEST)
     node_expect(middle, "OK", "CLUSTER SETSLOT 1 NODE %s", node_id(middle));
 }
 
+Test(mixed, a_move_to_redis_begins_when_it_knows_the_epoch_of_the_source, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(04, 3, 0, "cluster-node-timeout 60000\n");
+    struct node *source = cluster->nodes[0], *redis = cluster->nodes[2];
+    struct client *client = client_open(node_port(source));
+    const char *id = node_id(redis);
+    node_pause(redis);
+    node_expect(source, "BUMPED *", "CLUSTER BUMPEPOCH");
+    client_queue(client, "CLUSTER SETSLOT 5 MIGRATING %s", id);
+    client_flush(client);
+    node_expect(source, "OK", "CLUSTER SETSLOT 6 STABLE"); /* the bus thread has had its turn */
+    cr_expect_null(strchr(cluster_nodes_line(source, source), '['));
+    node_resume(redis);
+    client_expect_next(client, "OK");
+    client_close(client);
+}
+
 /* The source has raised its epoch unnoticed, and claims the slot once more before it is told. */
 Test(mixed, an_imported_slot_is_defended_during_a_move_to_redis, CASE_TEST)
 {

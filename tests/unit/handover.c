@@ -544,6 +544,20 @@ Test(handover, source_ends_no_import_right_after_its_target_has_crashed)
     end_import_after_target_fails(crash_and_be_suspected);
 }
 
+Test(handover, a_standstill_of_the_source_does_not_end_its_wait_for_the_target)
+{
+    enum { SLOT = SLOT_COUNT - 1 };
+    struct sim *sim = sim_create_formed(PRIMARIES, PRIMARIES, 1);
+    cr_assert(sim_set_slot(sim, 0, 5, CLUSTER_SETSLOT_MIGRATING, 1, NULL));
+    cr_assert(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_IMPORTING, 2, NULL));
+    sim_cluster(sim, 0)->current_epoch += 10;
+    cr_assert_not(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, NULL));
+    sim_pause(sim, 0);
+    sim_run(sim, SIM_TIMEOUT + STEP);
+    cr_expect_not(sim_set_slot(sim, 0, SLOT, CLUSTER_SETSLOT_NODE, 0, NULL));
+    sim_free(sim);
+}
+
 Test(handover, import_ends_while_other_nodes_keep_raising_the_epoch)
 {
     enum { SLOT = SLOT_COUNT - 1 };
