@@ -55,7 +55,8 @@ static bool cli_room_would_evict(
     const struct cli_room *room, int index, int64_t bytes, bool exact, struct error *why)
 {
     const struct model *model = room->cli->model;
-    struct capacity_arrival arrival = { bytes, room->expiring, .is_upper_bound = !exact };
+    struct capacity_arrival arrival = { bytes, room->expiring, .is_upper_bound = !exact,
+        .reserve = capacity_backlog_growth(model->nodes[index], bytes) };
     why->text[0] = '\0';
     if (bytes > 0 && model->nodes[index]->contact == MODEL_ANSWERED &&
         model->nodes[index]->figures_at == 0 && cli_room_is_limited(model->nodes[index])) {

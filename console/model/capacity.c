@@ -57,8 +57,8 @@ enum capacity_room capacity_check_arrival(const struct model_node *node, const c
     struct format size, rest, keys;
     if (arrival.bytes <= left) {
         error_set(why,
-            "%s has only %s left below its maxmemory, which may not be enough for the keys and the "
-            "buffers of the move: it may %s",
+            "%s has only %s left below its maxmemory, which may not be enough for the keys, the "
+            "buffers of the transfer and its replication backlog: it may %s",
             name, format_bytes(&size, left),
             room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys");
         return room;
@@ -147,6 +147,12 @@ int64_t capacity_unfilled_backlog(const struct model_node *node)
     const struct model_figures *own = &node->figures;
     int64_t bytes = own->backlog_size - (own->backlog_used > 0 ? own->backlog_used : 0);
     return bytes <= 0 ? 0 : bytes < INT64_MAX / 2 ? bytes : INT64_MAX / 2;
+}
+
+int64_t capacity_backlog_growth(const struct model_node *node, int64_t bytes)
+{
+    int64_t unfilled = node->figures.backlog_start > 0 ? capacity_unfilled_backlog(node) : 0;
+    return bytes < unfilled ? bytes : unfilled;
 }
 
 /* By how many bytes a node that evicts keys would exceed its maxmemory; otherwise 0. */

@@ -31,6 +31,8 @@ enum capacity_room capacity_find_room_as_primary(
 int64_t capacity_to_evict(const struct model_node *node);
 /* The bytes by which the replication backlog can still grow. They count toward maxmemory. */
 int64_t capacity_unfilled_backlog(const struct model_node *node);
+/* By how many bytes it grows when the node receives this many; 0 if the node has no backlog. */
+int64_t capacity_backlog_growth(const struct model_node *node, int64_t bytes);
 /* How many bytes of its keys the node would evict with this value of a directive; 0 if that is no
  * more than without the change. promoted: once it is a primary, instead of in its present role.
  * CAPACITY_UNKNOWN: it may evict keys, but is loading its data or doesn't answer INFO. */

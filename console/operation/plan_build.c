@@ -18,6 +18,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 int plan_add_node(struct plan *plan, const struct model *model, int index)
 {
@@ -424,7 +425,9 @@ static int64_t plan_build_count_unexplained(
 {
     enum { OVERHEAD_BYTES = 4 * 1024 * 1024 };
     double rest = (double)from->figures.dataset;
-    if (!slot_set_overlaps(step->slots, &model->slots_sampled))
+    /* Redis and Valkey also measure only a sample of each key's elements. */
+    if (step->keys == 0 ||
+        (model_node_is_slotd(from) && !slot_set_overlaps(step->slots, &model->slots_sampled)))
         return 0;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         if (!slot_set_has(&from->slots, s) || model->slot_keys[s] == 0)
@@ -436,6 +439,18 @@ static int64_t plan_build_count_unexplained(
     return rest > OVERHEAD_BYTES ? (int64_t)rest : 0;
 }
 
+/* The highest average size of a key in any of these slots. */
+static int64_t plan_build_estimate_largest_key(
+    const struct model *model, const struct slot_set *slots)
+{
+    int64_t largest = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(slots, s) && model->slot_keys[s] > 0 &&
+            model->slot_bytes[s] / model->slot_keys[s] > largest)
+            largest = model->slot_bytes[s] / model->slot_keys[s];
+    return largest;
+}
+
 /* The keys that a node of the plan receives in one step, or in all if `only` is NULL. holder: that
  * node, or one of its replicas. */
 static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
@@ -443,7 +458,7 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
     const struct model_node *holder)
 {
     struct capacity_arrival arrival = { .reserve = PLAN_BUILD_MOVE_BYTES };
-    int64_t overhead = capacity_slot_overhead(holder);
+    int64_t overhead = capacity_slot_overhead(holder), largest = 0;
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         if (move.step->node != target || move.from == MODEL_NOBODY ||
             (only != NULL && move.step != only))
@@ -459,10 +474,14 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
             if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != 0)
                 arrival.bytes += overhead;
+        if (!move.step->left_behind && !model_node_is_slotd(holder))
+            largest = MAX(largest, plan_build_estimate_largest_key(model, move.step->slots));
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
         arrival.expiring |= from->expires > 0;
         arrival.is_upper_bound |= may_have_all || unexplained > 0;
     }
+    /* Redis and Valkey hold the request and its value at the same time. */
+    arrival.reserve += largest + capacity_backlog_growth(holder, arrival.bytes);
     if (arrival.is_upper_bound)
         arrival.keys = 0;
     return arrival;

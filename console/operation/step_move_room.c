@@ -70,8 +70,10 @@ void step_room_check(struct operation *operation, void (*next)(struct operation 
 int64_t step_room_estimate(const struct operation *operation, unsigned slot, int64_t keys)
 {
     const struct model_node *target = step_node_in_model(operation, operation->move->target);
-    return keys * step_batch_estimate(operation, slot) +
-           (target != NULL && keys > 0 ? capacity_slot_overhead(target) : 0);
+    int64_t bytes = keys * step_batch_estimate(operation, slot);
+    if (target == NULL || keys <= 0)
+        return bytes;
+    return bytes + capacity_slot_overhead(target) + capacity_backlog_growth(target, bytes);
 }
 
 static void step_room_on_info(

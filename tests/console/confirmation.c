@@ -334,6 +334,41 @@ static void a_large_value_outside_the_sample_may_be_in_the_move(void)
 
 TEST_BOTH(console_confirmation, a_large_value_outside_the_sample_may_be_in_the_move, CASE_TEST)
 
+static void expect_no_room(struct cluster *cluster, int64_t room)
+{
+    struct node *target = cluster->nodes[1];
+    int port = node_port(target);
+    leave_room(target, room);
+    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0", port, port) == 1 &&
+                  slotctl_printed("the plan was not run"),
+        "%s", slotctl_output);
+}
+
+Test(console_confirmation, the_backlog_of_the_target_needs_room_for_the_keys_too, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "repl-backlog-size 20mb\n");
+    for (int i = 0; i < 60; i++)
+        node_expect(cluster->nodes[0], "*", "SETRANGE {06S}%d 100000 x", i);
+    wait_until(20000, node_in_sync(cluster->nodes[3], cluster->nodes[1]));
+    expect_no_room(cluster, 10000000);
+}
+
+Test(console_confirmation, redis_needs_room_for_a_large_value_twice, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "%s", "");
+    node_expect(cluster->nodes[0], "OK", "SET {06S} %s", scratch_printf("%08000000d", 0));
+    expect_no_room(cluster, 12000000);
+}
+
+Test(console_confirmation, redis_may_overlook_the_large_elements_of_a_key, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "%s", "");
+    const char *large = scratch_printf("%0100000d", 0);
+    for (int i = 0; i < 720; i++)
+        node_expect(cluster->nodes[0], "*", "RPUSH {06S} %s", i < 600 ? large + 99900 : large);
+    expect_no_room(cluster, 6000000);
+}
+
 Test(console_confirmation, a_named_target_that_fills_up_further_invalidates_it, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
