@@ -41,20 +41,19 @@ struct cluster {
     struct withdrawal withdrawal;
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
-    int64_t resumed_time;     /* the first tick after this process was last stopped or suspended */
-    int64_t claimed_time;     /* when this node last took an epoch without an election */
-    uint64_t announced_epoch; /* that this node intends to take: see epoch.c; 0: none */
-    int64_t announced_time;   /* when it became the current epoch */
-    int64_t
-        epoch_wanted_time;   /* when epoch_prepare() last had to wait; 0: it has succeeded since */
-    uint64_t prepared_epoch; /* that epoch_prepare() has last chosen */
-    uint64_t skipped_epoch;  /* the current epoch after the last skip: see handover.c */
-    int64_t skipped_time;    /* when that was; 0: never */
-    uint64_t gossip_serial;  /* of the last message with gossip */
-    uint64_t digest;         /* of the table of nodes: see gossip_get_digest() */
-    uint64_t digest_version; /* the sum of `revision` and nodes.changes when it was computed */
-    int64_t sample_time;     /* when one of a few random nodes was pinged last: see gossip.c */
-    int64_t tick_time;       /* of the last tick */
+    int64_t claimed_time;      /* when this node last took an epoch without an election */
+    uint64_t announced_epoch;  /* that this node intends to take: see epoch.c; 0: none */
+    int64_t announced_time;    /* when it became the current epoch */
+    int64_t epoch_wanted_time; /* when epoch_prepare() last had to wait; 0: no longer */
+    uint64_t prepared_epoch;   /* that epoch_prepare() has last chosen */
+    uint64_t skipped_epoch;    /* the current epoch after the last skip: see handover.c */
+    int64_t skipped_time;      /* when that was; 0: never */
+    uint64_t gossip_serial;    /* of the last message with gossip */
+    uint64_t digest;           /* of the table of nodes: see gossip_get_digest() */
+    uint64_t digest_version;   /* the sum of `revision` and nodes.changes when it was computed */
+    int64_t sample_time;       /* when one of a few random nodes was pinged last: see gossip.c */
+    int64_t tick_time;         /* of the last tick */
+    int64_t resumed_time;      /* of the first tick after the last stall of this process */
     int64_t ip_doubtful_until; /* see membership_doubt_my_ip() */
     uint64_t ip_link;          /* the link from which this node learned its IP; 0: none */
     bool check_health;         /* health_check() is due at the end of the input */

@@ -28,8 +28,8 @@ void epoch_take_new(struct cluster *cluster);
 bool epoch_bump(struct cluster *cluster);
 
 /* The next three functions take a new config epoch without reclaiming a slot that this node has
- * just given away. The epoch is higher than this node's, and than `rival`, an epoch
- * that this node knows of. Unless slots are moving to another node, it is also the highest. */
+ * just given away. The epoch is higher than this node's, and than `rival`, an epoch that this node
+ * knows of. Unless it had to be announced to the targets of moves, it is also the highest. */
 
 /* Whether a new epoch is needed at all. */
 bool epoch_must_rise(const struct cluster *cluster, uint64_t rival);
@@ -51,7 +51,7 @@ void epoch_resolve_collision(
 void epoch_resolve_tie(
     struct cluster *cluster, const struct cluster_node *node, const struct message *message);
 
-/* Whether the node is reachable, and may be taking slots from this shard. */
+/* Whether the node may be taking slots from this shard, and its answer is still awaited. */
 bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node);
 
 #endif

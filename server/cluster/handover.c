@@ -6,8 +6,8 @@
  *   - The target answers a PING that was sent after its deadline for taking the slots, and does not
  *     claim them.
  *   - The target has failed. If any node has heard its claim, the source is told within a node
- *     timeout. If none has, the target was cut off from the moment it took the slots. The source
- *     postpones a new epoch meanwhile, which would make other nodes drop that claim (epoch.c).
+ *     timeout. If none has, the target was cut off from the moment it took the slots. A new epoch
+ *     of the source would make other nodes drop the claim, so it has to wait (epoch.c).
  *
  * In the last two cases the source takes a new epoch, which supersedes a claim that may still come.
  * It skips many epochs, so that the target can tell this claim from that of a source which is still
