@@ -29,7 +29,6 @@
 enum {
     WINDOW = 256,
     SPAN = 256,                /* slots per SLOT-STATS request */
-    SAMPLE = 16,               /* keys per slot whose size is measured */
     SAMPLED_MAX = 64,          /* slots sampled at a time */
     STRAYS_AHEAD_MS = 3600000, /* see model_key_count_start_elsewhere */
 };
@@ -246,7 +245,7 @@ static void key_count_take_names(struct counting *counting, const redisReply *re
     struct model_key_count *count = counting->count;
     int node = model_find_id(count->model, &counting->node);
     size_t keys = reply != NULL && reply->type == REDIS_REPLY_ARRAY ? reply->elements : 0;
-    for (size_t i = 0; i < keys && i < SAMPLE && node != MODEL_NOBODY; i++) {
+    for (size_t i = 0; i < keys && i < KEY_COUNT_SAMPLE && node != MODEL_NOBODY; i++) {
         struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), { NULL, 0 } };
         if (reply_text(reply->element[i], &argv[2]) && key_count_can_ask(count, node))
             key_count_ask_part(count, node, counting->slot, counting->sample, counting->part,
@@ -262,7 +261,7 @@ static void key_count_ask_names(struct model_key_count *count, unsigned slot)
     char number[16], most[16];
     int owner = count->model->slots[slot].owner;
     struct bytes names[] = { BYTES("CLUSTER"), BYTES("GETKEYSINSLOT"),
-        key_count_number(number, slot), key_count_number(most, SAMPLE) };
+        key_count_number(number, slot), key_count_number(most, KEY_COUNT_SAMPLE) };
     struct bytes weight[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"), names[2] };
     if (!key_count_can_ask(count, owner))
         return;

@@ -6,6 +6,8 @@
 
 #include "console/model/model.h"
 
+enum { KEY_COUNT_SAMPLE = 16 }; /* keys per slot whose size is measured */
+
 struct model_key_count;
 
 /* For model_key_count_start_elsewhere once per minute: costs less than 1 % of a CPU. */

@@ -402,19 +402,32 @@ static bool plan_build_is_full_source(const struct plan *plan, const struct mode
     return false;
 }
 
+/* Whether the target could evict keys if it received all data of its sources. It needs room for the
+ * keys, for a request and for its backlog. One that is full already needs no closer look. */
+static bool plan_build_may_overfill(const struct plan *plan, const struct model *model, int target)
+{
+    int64_t bytes = 0;
+    bool expiring = false;
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        if (move.to != target || move.from == MODEL_NOBODY)
+            continue;
+        bytes += MIN(model->nodes[move.from]->figures.dataset, INT64_MAX / 4 - bytes);
+        expiring |= model->nodes[move.from]->figures.expires > 0;
+    }
+    const struct model_node *node = model->nodes[target];
+    return capacity_find_room(node, PLAN_BUILD_MOVE_BYTES, false) == CAPACITY_HAS_ROOM &&
+           capacity_find_room(node, 2 * bytes + capacity_backlog_growth(node, bytes), expiring) ==
+               CAPACITY_EVICTS;
+}
+
 void plan_slots_to_measure(
     const struct plan *plan, const struct model *model, struct slot_set *slots)
 {
     plan_moved_slots(plan, slots);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
-        if (move.from == MODEL_NOBODY || move.to == MODEL_NOBODY)
-            continue;
-        const struct model_node *from = model->nodes[move.from], *to = model->nodes[move.to];
-        if (capacity_find_room(to, PLAN_BUILD_MOVE_BYTES, false) == CAPACITY_HAS_ROOM &&
-            capacity_find_room(to, from->figures.dataset, from->figures.expires > 0) ==
-                CAPACITY_EVICTS)
-            slot_set_add_all(slots, &from->slots);
-    }
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+        if (move.from != MODEL_NOBODY && move.to != MODEL_NOBODY &&
+            plan_build_may_overfill(plan, model, move.to))
+            slot_set_add_all(slots, &model->nodes[move.from]->slots);
 }
 
 /* How many of the source's bytes may be large values that the sample of these slots has missed; 0
@@ -439,15 +452,16 @@ static int64_t plan_build_count_unexplained(
     return rest > OVERHEAD_BYTES ? (int64_t)rest : 0;
 }
 
-/* The highest average size of a key in any of these slots. */
+/* The most bytes that one of the measured keys in these slots can have. */
 static int64_t plan_build_estimate_largest_key(
     const struct model *model, const struct slot_set *slots)
 {
     int64_t largest = 0;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (slot_set_has(slots, s) && model->slot_keys[s] > 0 &&
-            model->slot_bytes[s] / model->slot_keys[s] > largest)
-            largest = model->slot_bytes[s] / model->slot_keys[s];
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int64_t keys = model->slot_keys[s];
+        if (slot_set_has(slots, s) && keys > 0)
+            largest = MAX(largest, model->slot_bytes[s] / keys * MIN(keys, KEY_COUNT_SAMPLE));
+    }
     return largest;
 }
 
@@ -474,13 +488,18 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
             if (slot_set_has(move.step->slots, s) && model->slot_keys[s] != 0)
                 arrival.bytes += overhead;
-        if (!move.step->left_behind && !model_node_is_slotd(holder))
-            largest = MAX(largest, plan_build_estimate_largest_key(model, move.step->slots));
+        if (!move.step->left_behind)
+            largest = MAX(
+                largest, plan_build_estimate_largest_key(model, move.step->slots) + unexplained);
+        /* The sizes that slotd reports leave out the allocator's rounding, which is up to a
+         * quarter. */
+        if (model_node_is_slotd(model->nodes[move.from]) && move.step->bytes > 0)
+            arrival.reserve += move.step->bytes / 4;
         arrival.keys += move.step->keys > 0 ? move.step->keys : 0;
         arrival.expiring |= from->expires > 0;
         arrival.is_upper_bound |= may_have_all || unexplained > 0;
     }
-    /* Redis and Valkey hold the request and its value at the same time. */
+    /* A target holds the request and its value at the same time. */
     arrival.reserve += largest + capacity_backlog_growth(holder, arrival.bytes);
     if (arrival.is_upper_bound)
         arrival.keys = 0;
@@ -498,14 +517,15 @@ static enum capacity_room plan_build_find_room(const struct plan *plan, const st
         plan_build_find_arrival(plan, model, target, only, model->nodes[index]), why);
 }
 
-/* By how many bytes the keys exceed the room of a target, which must be in the model. */
+/* By how many bytes the keys exceed the room of a target, which must be in the model; at least 1. */
 static int64_t plan_build_count_excess(
     const struct plan *plan, const struct model *model, int target)
 {
     const struct model_node *node = model->nodes[model_find_id(model, &plan->nodes[target].id)];
     struct capacity_arrival arrival = plan_build_find_arrival(plan, model, target, NULL, node);
-    return finding_counted_memory(node) + arrival.bytes + arrival.reserve -
-           node->figures.memory_max;
+    return MAX(finding_counted_memory(node) + arrival.bytes + PLAN_BUILD_MOVE_BYTES -
+                   node->figures.memory_max,
+        1);
 }
 
 /* A replica ignores its maxmemory until it is promoted. */

@@ -353,9 +353,19 @@ Test(console_confirmation, the_backlog_of_the_target_needs_room_for_the_keys_too
     expect_no_room(cluster, 10000000);
 }
 
-Test(console_confirmation, redis_needs_room_for_a_large_value_twice, CASE_TEST)
+Test(console_confirmation, keys_need_more_room_than_slotd_reports, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start_mixed(3, 2, 0, "%s", "");
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *value = scratch_printf("%04200d", 0);
+    for (int i = 0; i < 3000; i++)
+        node_expect(cluster->nodes[0], "OK", "SET {06S}%d %s", i, value);
+    expect_no_room(cluster, 14500000);
+}
+
+Test(console_confirmation, a_target_needs_room_for_a_large_value_twice, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    cluster_fill(cluster, "{06S}", 9);
     node_expect(cluster->nodes[0], "OK", "SET {06S} %s", scratch_printf("%08000000d", 0));
     expect_no_room(cluster, 12000000);
 }
@@ -366,7 +376,7 @@ Test(console_confirmation, redis_may_overlook_the_large_elements_of_a_key, CASE_
     const char *large = scratch_printf("%0100000d", 0);
     for (int i = 0; i < 720; i++)
         node_expect(cluster->nodes[0], "*", "RPUSH {06S} %s", i < 600 ? large + 99900 : large);
-    expect_no_room(cluster, 6000000);
+    expect_no_room(cluster, 18000000);
 }
 
 Test(console_confirmation, a_named_target_that_fills_up_further_invalidates_it, CASE_TEST)
