@@ -44,9 +44,9 @@ struct cluster_admin {
     /* SETSLOT with TIMEOUT; in ms. Without a limit, the timeout is INT64_MAX. */
     int64_t timeout, begun;
     struct cluster_confirmation confirmation;
-    /* SETSLOT NODE for this node: whether an earlier try has found the slot importing, and the
-     * number of cancellations then. */
-    bool ends_import;
+    /* SETSLOT: whether an earlier try was to open the slot, or to end its import, and the number of
+     * cancellations then. */
+    bool is_cancellable;
     uint32_t cancellations;
 };
 
@@ -400,9 +400,9 @@ static bool cluster_admin_takes_slot(const struct cluster_admin *job, const stru
            bytes_equal(job->id, bytes_of(cluster_my_id(cluster)->text));
 }
 
-/* While the end of an import waits, an operator may take the move back. This node would then take
- * the slot without its keys. */
-static bool cluster_admin_check_import(struct cluster_admin *job)
+/* While a command waits, an operator may take its move back. This node would then open the slot
+ * again, or take it without its keys. */
+static bool cluster_admin_check_move(struct cluster_admin *job)
 {
     const struct cluster_view *view = current_view_hold();
     bool is_importing = view->importing_from[job->number] != CLUSTER_NO_NODE,
@@ -412,12 +412,13 @@ static bool cluster_admin_check_import(struct cluster_admin *job)
     bool is_released = view->owner[job->number] == CLUSTER_NO_NODE && view->node_count > 1;
     uint32_t cancellations = cluster_admin_cancellations[job->number];
     current_view_release(view);
-    if (job->ends_import &&
-        (job->cancellations != cancellations || !(is_importing || is_mine || is_released)))
+    bool is_open = job->opens_slot || is_importing;
+    if (job->is_cancellable &&
+        (job->cancellations != cancellations || !(is_open || is_mine || is_released)))
         return error_set(&job->error,
-            "ERR The import of slot %u was cancelled while this command was waiting",
+            "ERR The move of slot %u was cancelled while this command was waiting",
             (unsigned)job->number);
-    job->ends_import |= is_importing;
+    job->is_cancellable |= is_open;
     job->cancellations = cancellations;
     return true;
 }
@@ -437,8 +438,10 @@ static void cluster_admin_run_setslot(
             "running, wait for it to finish or use SCRIPT KILL");
     if (job->ok)
         job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
-    if (job->ok && cluster_admin_takes_slot(job, cluster))
-        job->ok = cluster_admin_check_import(job);
+    job->opens_slot =
+        job->choice == CLUSTER_SETSLOT_MIGRATING || job->choice == CLUSTER_SETSLOT_IMPORTING;
+    if (job->ok && (job->opens_slot || cluster_admin_takes_slot(job, cluster)))
+        job->ok = cluster_admin_check_move(job);
     if (job->ok && job->choice == CLUSTER_SETSLOT_NODE &&
         cluster_admin_accepts_new_keys((unsigned)job->number) &&
         !cluster_admin_pause_writes(job, cluster))
@@ -446,8 +449,6 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
-    job->opens_slot =
-        job->choice == CLUSTER_SETSLOT_MIGRATING || job->choice == CLUSTER_SETSLOT_IMPORTING;
     if (job->ok && !job->opens_slot && !cluster_admin_takes_slot(job, cluster))
         cluster_admin_cancellations[job->number]++;
     if (job->ok && job->timeout > 0) {

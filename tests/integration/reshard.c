@@ -389,7 +389,7 @@ static void interrupt_waiting_setslot(const char *command, const char *expected)
 
 Test(reshard, a_waiting_setslot_does_not_end_a_move_that_was_taken_back, CASE_TEST)
 {
-    static const char cancelled[] = "-ERR The import of slot 5 was cancelled*";
+    static const char cancelled[] = "-ERR The move of slot 5 was cancelled*";
     interrupt_waiting_setslot("CLUSTER SETSLOT 5 STABLE", cancelled);
     interrupt_waiting_setslot("CLUSTER SETSLOT 5 NODE %s", cancelled);
     interrupt_waiting_setslot("CLUSTER RESET SOFT", cancelled);
