@@ -270,11 +270,11 @@ bool epoch_tell_target(struct cluster *cluster, struct cluster_node *node)
 {
     if (node->is_slotd || cluster->claimed_time == 0 ||
         node->current_epoch >= cluster->myself->config_epoch ||
-        node->answered > cluster->claimed_time || !link_is_up(node) ||
-        node_has(node, NODE_PFAIL | NODE_FAIL) ||
+        node->answered > cluster->claimed_time ||
+        node_has(node, NODE_MYSELF | NODE_PFAIL | NODE_FAIL) ||
         failure_has_timed_out(cluster, cluster->claimed_time))
         return true;
-    if (node->ping_sent == 0)
+    if (link_is_up(node) && node->ping_sent == 0)
         outgoing_ping(cluster, node->link, MESSAGE_PING);
     return false;
 }

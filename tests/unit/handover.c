@@ -491,6 +491,26 @@ Test(handover, outranked_claim_of_an_atomic_import_survives_the_target)
     }
 }
 
+/* Valkey deletes its copy when it hears of the newer claim. */
+Test(handover, source_keeps_its_keys_if_it_outranks_a_target_that_is_not_slotd)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .seed = 1,
+        .nodes = PRIMARIES,
+        .primaries = PRIMARIES,
+        .node_timeout = TIMEOUT,
+        .delay_max = 2,
+        .redis = 02 });
+    struct move move;
+    sim_form(sim);
+    sim_run(sim, TIMEOUT);
+    move_begin(sim, &move, 0, 1);
+    outrank_target(sim);
+    cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
+    sim_run(sim, STEP);
+    cr_expect(slot_set_has(&sim_cluster(sim, 0)->myself->slots, move.slot));
+    sim_free(sim);
+}
+
 Test(handover, outranked_claim_after_setslot_survives_the_target)
 {
     for (unsigned primaries = 3; primaries <= 9; primaries += 6) {
