@@ -57,9 +57,9 @@ enum capacity_room capacity_check_arrival(const struct model_node *node, const c
     struct format size, rest, keys;
     if (arrival.bytes <= left) {
         error_set(why,
-            "%s has only %s left below its maxmemory, which may not be enough for the keys, the "
-            "buffers of the transfer and its replication backlog: it may %s",
-            name, format_bytes(&size, left),
+            "%s has only %s left below its maxmemory, but the keys and their transfer may need %s: "
+            "it may %s",
+            name, format_bytes(&rest, left), format_bytes(&size, arrival.bytes + arrival.reserve),
             room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys");
         return room;
     }

@@ -10,6 +10,9 @@ enum capacity_room { CAPACITY_HAS_ROOM, CAPACITY_REJECTS, CAPACITY_EVICTS };
 
 /* The room for this many additional bytes. expiring: some of those keys have an expiry. */
 enum capacity_room capacity_find_room(const struct model_node *node, int64_t bytes, bool expiring);
+/* The bytes that a key may need beyond its MEMORY USAGE: in the hash tables, and again in the
+ * replication stream. */
+enum { CAPACITY_KEY_OVERHEAD = 48 };
 /* The bytes that the node needs for each slot with keys, besides the keys themselves. */
 int64_t capacity_slot_overhead(const struct model_node *node);
 /* Keys that a move, a restore or an import will write to a node. */

@@ -481,8 +481,10 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         bool is_guessed = move.step->is_average ||
                           (model->nodes[move.from]->refuses_samples && move.step->keys > 0);
         bool may_have_all = is_guessed && from->keys > 0 && from->dataset > 0;
+        /* Between steps, the figure would grow by the bytes that have left the source. */
         int64_t unexplained =
-            plan_build_count_unexplained(model, move.step, model->nodes[move.from]);
+            only != NULL ? 0
+                         : plan_build_count_unexplained(model, move.step, model->nodes[move.from]);
         arrival.bytes +=
             may_have_all ? from->dataset : plan_build_step_bytes(move.step, from) + unexplained;
         for (unsigned s = 0; !move.step->left_behind && s < SLOT_COUNT; s++)
@@ -500,7 +502,9 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         arrival.is_upper_bound |= may_have_all || unexplained > 0;
     }
     /* A target holds the request and its value at the same time. */
-    arrival.reserve += largest + capacity_backlog_growth(holder, arrival.bytes);
+    arrival.reserve += largest;
+    int64_t extra = arrival.keys * CAPACITY_KEY_OVERHEAD;
+    arrival.reserve += extra + capacity_backlog_growth(holder, arrival.bytes + extra);
     if (arrival.is_upper_bound)
         arrival.keys = 0;
     return arrival;

@@ -70,10 +70,8 @@ void step_room_check(struct operation *operation, void (*next)(struct operation 
 int64_t step_room_estimate(const struct operation *operation, unsigned slot, int64_t keys)
 {
     const struct model_node *target = step_node_in_model(operation, operation->move->target);
-    int64_t bytes = keys * step_batch_estimate(operation, slot);
-    if (target == NULL || keys <= 0)
-        return bytes;
-    return bytes + capacity_slot_overhead(target) + capacity_backlog_growth(target, bytes);
+    return keys * (step_batch_estimate(operation, slot) + CAPACITY_KEY_OVERHEAD) +
+           (target != NULL && keys > 0 ? capacity_slot_overhead(target) : 0);
 }
 
 static void step_room_on_info(
@@ -107,6 +105,7 @@ enum room_answer step_room_ask(struct operation *operation, int64_t bytes,
         return ROOM_ASKING;
     if (bytes == 0 || !step_room_is_limited(operation))
         return ROOM_ENOUGH;
+    bytes += capacity_backlog_growth(step_node_in_model(operation, operation->move->target), bytes);
     int64_t age = client_now() - room->measured_at;
     bool is_exact = room->is_unused && age < UNUSED_MS;
     if (is_exact ? room->budget >= bytes : age < BUDGET_MS && room->budget >= CHARGE * bytes)

@@ -1,4 +1,5 @@
 /* A confirmation is valid only for the state of the cluster that the user was shown. */
+#include "common/slot.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -351,6 +352,27 @@ Test(console_confirmation, the_backlog_of_the_target_needs_room_for_the_keys_too
         node_expect(cluster->nodes[0], "*", "SETRANGE {06S}%d 100000 x", i);
     wait_until(20000, node_in_sync(cluster->nodes[3], cluster->nodes[1]));
     expect_no_room(cluster, 10000000);
+}
+
+Test(console_confirmation, the_backlog_of_the_target_counts_once_for_a_batch_of_slots, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "repl-backlog-size 1mb\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *value = scratch_printf("%010000d", 0);
+    int port = node_port(target);
+    for (int i = 0, count = 0; count < 1500; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "%d", i);
+        if (slot_of_key(bytes_of(key)) >= 60)
+            continue;
+        node_expect(source, "OK", "SET %s %s", key, value);
+        count++;
+    }
+    wait_until(20000, node_in_sync(cluster->nodes[3], target));
+    leave_room(target, 25000000);
+    cr_expect_eq(
+        slotctl("-p %d --yes --move-method atomic reshard --to %d --range 0-59", port, port), 0,
+        "%s", slotctl_output);
 }
 
 Test(console_confirmation, keys_need_more_room_than_slotd_reports, CASE_TEST)
