@@ -271,7 +271,7 @@ bool epoch_tell_target(struct cluster *cluster, struct cluster_node *node)
     if (node->is_slotd || cluster->claimed_time == 0 ||
         node->current_epoch >= cluster->myself->config_epoch ||
         node->answered > cluster->claimed_time ||
-        node_has(node, NODE_MYSELF | NODE_PFAIL | NODE_FAIL) ||
+        node_has(node, NODE_MYSELF | NODE_NO_ADDRESS | NODE_PFAIL | NODE_FAIL) ||
         failure_has_timed_out(cluster, cluster->claimed_time))
         return true;
     if (link_is_up(node) && node->ping_sent == 0)

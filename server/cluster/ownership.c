@@ -258,15 +258,15 @@ static bool ownership_has_just_arrived(
 /* Whether this node has handed all keys of its slot to the claimer. An atomic migration ends with a
  * new epoch of the target, so a claim without one is from before the migration. A target that has
  * failed may have restarted. It then no longer defends the slot, and may just be giving it up.
- * Valkey never defends it, but deletes the keys when it hears of the newer claim. */
+ * Valkey never defends it, but deletes the keys when it hears of a newer claim. */
 static bool ownership_is_handed_over(const struct cluster *cluster,
     const struct cluster_node *claimer, uint64_t epoch, unsigned slot)
 {
     if (claimer->is_down || node_has(claimer, NODE_PFAIL | NODE_FAIL))
         return false;
     if (cluster->slots.granted_to[slot] == claimer)
-        return claimer->is_slotd && epoch > claimer->epoch_at_grant &&
-               claimer->fail_time < claimer->migrated_time;
+        return (claimer->is_slotd || epoch == cluster->myself->config_epoch) &&
+               epoch > claimer->epoch_at_grant && claimer->fail_time < claimer->migrated_time;
     return cluster->slots.migrating_to[slot] == claimer &&
            cluster->host.count_keys(cluster->host.context, slot) == 0;
 }

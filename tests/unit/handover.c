@@ -492,7 +492,7 @@ Test(handover, outranked_claim_of_an_atomic_import_survives_the_target)
 }
 
 /* Valkey deletes its copy when it hears of the newer claim. */
-Test(handover, source_keeps_its_keys_if_it_outranks_a_target_that_is_not_slotd)
+static void take_slot_as_valkey(bool has_same_epoch)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .seed = 1,
         .nodes = PRIMARIES,
@@ -505,10 +505,22 @@ Test(handover, source_keeps_its_keys_if_it_outranks_a_target_that_is_not_slotd)
     sim_run(sim, TIMEOUT);
     move_begin(sim, &move, 0, 1);
     outrank_target(sim);
+    if (has_same_epoch)
+        sim_cluster(sim, 1)->current_epoch = sim_cluster(sim, 0)->myself->config_epoch - 1;
     cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
     sim_run(sim, STEP);
-    cr_expect(slot_set_has(&sim_cluster(sim, 0)->myself->slots, move.slot));
+    cr_expect_neq(slot_set_has(&sim_cluster(sim, 0)->myself->slots, move.slot), has_same_epoch);
     sim_free(sim);
+}
+
+Test(handover, source_keeps_its_keys_if_it_outranks_a_target_that_is_not_slotd)
+{
+    take_slot_as_valkey(false);
+}
+
+Test(handover, source_yields_to_any_target_with_the_same_epoch)
+{
+    take_slot_as_valkey(true);
 }
 
 Test(handover, outranked_claim_after_setslot_survives_the_target)
