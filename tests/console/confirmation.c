@@ -314,27 +314,6 @@ Test(
     cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
 }
 
-static void a_large_value_outside_the_sample_may_be_in_the_move(void)
-{
-    struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
-    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    int port = node_port(target);
-    cluster_fill(cluster, "{b}", 20000);
-    for (int i = 0; i < 1000; i++)
-        node_expect(source, "*", "SETRANGE {06S}%d 1000 x", i);
-    node_expect(source, "20000001", "SETRANGE {06S}large 20000000 x");
-    leave_room(target, 8000000);
-    cr_expect(slotctl("-p %d --yes reshard --to %d --range 0", port, port) == 1 &&
-                  slotctl_printed("the plan was not run"),
-        "%s", slotctl_output);
-    node_expect(source, "1", "DEL {06S}large");
-    node_expect(source, "20000001", "SETRANGE f 20000000 x"); /* alone in its slot */
-    cr_expect_eq(
-        slotctl("-p %d --yes reshard --to %d --range 0", port, port), 0, "%s", slotctl_output);
-}
-
-TEST_BOTH(console_confirmation, a_large_value_outside_the_sample_may_be_in_the_move, CASE_TEST)
-
 static void expect_no_room(struct cluster *cluster, int64_t room)
 {
     struct node *target = cluster->nodes[1];
@@ -344,6 +323,24 @@ static void expect_no_room(struct cluster *cluster, int64_t room)
                   slotctl_printed("the plan was not run"),
         "%s", slotctl_output);
 }
+
+static void a_large_value_outside_the_sample_may_be_in_the_move(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, "maxmemory-policy allkeys-lru\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(target);
+    cluster_fill(cluster, "{b}", 20000);
+    for (int i = 0; i < 1000; i++)
+        node_expect(source, "*", "SETRANGE {06S}%d 1000 x", i);
+    node_expect(source, "20000001", "SETRANGE {06S}large 20000000 x");
+    expect_no_room(cluster, 8000000);
+    node_expect(source, "1", "DEL {06S}large");
+    node_expect(source, "20000001", "SETRANGE f 20000000 x"); /* alone in its slot */
+    cr_expect_eq(
+        slotctl("-p %d --yes reshard --to %d --range 0", port, port), 0, "%s", slotctl_output);
+}
+
+TEST_BOTH(console_confirmation, a_large_value_outside_the_sample_may_be_in_the_move, CASE_TEST)
 
 Test(console_confirmation, the_backlog_of_the_target_needs_room_for_the_keys_too, CASE_TEST)
 {
