@@ -618,7 +618,7 @@ static int import_announce(struct import *import)
         cli_announce(cli, "warning: %s", import->newer.text);
     if (!import->replace && cli->model->keys > 0)
         cli_announce(cli,
-            "this cluster has %s; a key that already exists keeps its value, and isn't copied",
+            "this cluster already has %s; any key that exists here is skipped and keeps its value",
             format_keys(&count, cli->model->keys));
     int code = cli_databases_check(&import->databases, cli);
     return code == CLI_DONE ? import_announce_room(import) : code;

@@ -125,7 +125,7 @@ static void findings_advise_on_leftovers(
         "%sTo merge the copy, run %s --merge SLOTS; no key is lost, but deleted keys reappear, and "
         "the merge stops at a key whose value differs. To discard it, run %s on %s for each %s, "
         "then run slotctl fix, and SAVE on that node; keys that exist only in the copy are lost, "
-        "and so are its values if they are newer, which equal numbers of keys don't rule out. "
+        "and so are any newer values. Equal key counts don't prove that the data is the same. "
         "Use only the slots of this finding, which slotctl check --json lists in full: other open "
         "slots may have the only copy of their keys",
         counts, command, has_flushslot ? "CLUSTER FLUSHSLOT" : "ASKING and DEL", name.text,

@@ -213,7 +213,7 @@ struct finding_text recovery_describe_loss(
     static const char *const losses[] = {
         [RECOVERY_NO_COPY] = "the keys of %s would be lost",
         [RECOVERY_OLD_COPY] = "more recent writes to %s would be lost",
-        [RECOVERY_FULL_COPY] = "at most the last writes to %s would be lost",
+        [RECOVERY_FULL_COPY] = "only the most recent writes to %s could be lost",
     };
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
@@ -236,7 +236,8 @@ struct finding_text recovery_describe_loss(
     int rival = majority_find_cut_off_replica(model, primary);
     if (rival != MODEL_NOBODY && recovery->copy == RECOVERY_FULL_COPY && !recovery->undoes_writes)
         text_print(loss, sizeof loss,
-            "the last writes to %s would be lost, as would all writes to %s if it has been elected",
+            "the most recent writes to %s would be lost, and if %s has been elected, so would all "
+            "writes to it",
             name.text, finding_node_name(model, rival).text);
     bool evicts = !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0;
     text_print(text.text, sizeof text.text, "%s; %s%s%s%s", copy.text,

@@ -481,7 +481,7 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
         bool is_guessed = move.step->is_average ||
                           (model->nodes[move.from]->refuses_samples && move.step->keys > 0);
         bool may_have_all = is_guessed && from->keys > 0 && from->dataset > 0;
-        /* Between steps, the figure would grow by the bytes that have left the source. */
+        /* Only the whole plan includes this: the figure would grow with each finished step. */
         int64_t unexplained =
             only != NULL ? 0
                          : plan_build_count_unexplained(model, move.step, model->nodes[move.from]);

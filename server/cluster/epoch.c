@@ -183,8 +183,10 @@ static bool epoch_has_granted_to(const struct cluster *cluster, const struct clu
     return false;
 }
 
-/* A node that keeps sending its own messages is never suspected, so the wait has its own limit. A
- * crash is detected sooner, but others may not have passed on a claim to granted slots by then. */
+/* The wait ends when a PING has been unanswered for the node timeout. PFAIL isn't enough as a
+ * limit: a node whose own messages still arrive is never suspected. For the target of an atomic
+ * migration, PFAIL doesn't end the wait either. A crash is detected within half a second, before
+ * other nodes may have told this one of the target's claim. */
 bool epoch_is_target(const struct cluster *cluster, const struct cluster_node *node)
 {
     bool is_recent = node->migrated_time != 0 &&

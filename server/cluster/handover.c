@@ -1,8 +1,8 @@
 /* The target decides: it takes the slots, or it doesn't. The source can't see which, and must not
  * accept a write to them until it knows. It learns the result in one of three ways:
  *
- *   - It hears the target's claim. It accepts that even if its own epoch is newer, because it has
- *     imported other slots meanwhile (ownership.c).
+ *   - It hears the target's claim. From a slotd target, it accepts that even if its own epoch is
+ *     newer, because it has imported other slots meanwhile (ownership.c).
  *   - The target answers a PING that was sent after its deadline for taking the slots, and does not
  *     claim them.
  *   - The target has failed. If any node has heard its claim, the source is told within a node

@@ -15,8 +15,9 @@
  *     slot from that node. It keeps the slot, and takes a newer epoch itself, so that all others
  *     agree. After the node timeout this ends: then the other may have been elected in its place.
  *     The new owner may die before that. So the source yields to the target of a finished move,
- *     whatever their epochs. And when a node releases a slot, a replica gives that slot to its own
- *     primary if the primary has just claimed it.
+ *     whatever their epochs, unless that would delete keys which a Valkey target drops, too. And
+ *     when a node releases a slot, a replica gives that slot to its own primary if the primary has
+ *     just claimed it.
  *   - A claim never deletes keys, because nothing shows that the new owner has them: a replica may
  *     have been behind, and a tool may have assigned the slot while this node was away. They are
  *     kept, and the slot is importing, so that they can be moved to the owner. If a script holds
