@@ -134,7 +134,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
                 ? cli_functions_find_other_version(cli, &nodes, argv[argc], &is_everywhere)
                 : NULL;
         if (other != NULL && !is_everywhere) { /* a function's result would depend on the slot */
-            cli_key_list_add(&refused, cli_functions_name(argv[argc]));
+            cli_key_list_add(&refused, 0, cli_functions_name(argv[argc]));
             error_set(refusal,
                 "function libraries refused: %s; %s has a different version, and other primaries "
                 "have none: load the version that you want on all of them with FUNCTION LOAD "
@@ -143,7 +143,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
             continue;
         }
         if (other != NULL)
-            cli_key_list_add(&differing, cli_functions_name(argv[argc]));
+            cli_key_list_add(&differing, 0, cli_functions_name(argv[argc]));
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(nodes.items[j].error))
@@ -153,7 +153,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         if (failed == NULL) {
             ++*(there ? &known : &loaded);
         } else if (refusal != NULL && reply_is_error(failed->reply)) {
-            cli_key_list_add(&refused, cli_functions_name(argv[argc]));
+            cli_key_list_add(&refused, 0, cli_functions_name(argv[argc]));
             error_set(refusal, "function libraries refused: %s; %s: %.200s", refused.names,
                 failed->name, failed->error);
         } else {

@@ -47,15 +47,17 @@ struct cli_keys_request {
     char numbers[2][NUMBER_TEXT_MAX + 1]; /* times as text */
 };
 
-void cli_key_list_add(struct cli_key_list *list, struct bytes name)
+void cli_key_list_add(struct cli_key_list *list, unsigned database, struct bytes name)
 {
     struct buffer shown = { 0 };
+    struct format where;
     size_t len = strlen(list->names);
     bool cut = name.len > SHOWN_NAME_MAX;
     words_quote(&shown, (struct bytes){ name.data, cut ? SHOWN_NAME_MAX : name.len });
-    if (len + shown.len + 12 < sizeof list->names) {
-        snprintf(list->names + len, sizeof list->names - len, "%s%.*s%s", len > 0 ? ", " : "",
-            (int)shown.len, shown.data, cut ? "..." : "");
+    buffer_printf(&shown, "%s%s", cut ? "..." : "", format_in_database(&where, database));
+    if (len + shown.len + 9 < sizeof list->names) {
+        snprintf(list->names + len, sizeof list->names - len, "%s%.*s", len > 0 ? ", " : "",
+            (int)shown.len, shown.data);
     } else if (len > 0 && list->names[len - 1] != '.') {
         snprintf(list->names + len, sizeof list->names - len, ", ...");
     }
@@ -69,7 +71,7 @@ void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigne
     struct buffer shown = { 0 };
     struct format count;
     struct format where;
-    cli_key_list_add(list, name);
+    cli_key_list_add(list, database, name);
     if (list->count > LISTED_MAX)
         return;
     words_quote(&shown, name);
@@ -236,14 +238,14 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
         if (request->replace)
             keys->written++;
         else if (reply->integer > 0)
-            cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
+            cli_key_list_add(&keys->existing, request->database, buffer_bytes(&request->name));
     } else if (reply_is_ok(reply)) {
         keys->written++;
         keys->bytes += (int64_t)request->payload.len;
     } else if (reply_error_is(reply, "BUSYKEY") && request->skip_reason != NULL) {
         cli_keys_report_skipped(request);
     } else if (reply_error_is(reply, "BUSYKEY")) {
-        cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
+        cli_key_list_add(&keys->existing, request->database, buffer_bytes(&request->name));
     } else if (cli_keys_is_about_key(request, reply)) {
         if (request->payload.len > 0 || request->replace) /* not for EXISTS: a write follows */
             cli_keys_refuse(request, text);
@@ -340,7 +342,7 @@ static bool cli_keys_on_redirect(void *context, const struct address *next, stru
     int64_t need = cli_room_need(name, buffer_bytes(&request->payload));
     if (cli_room_take(keys->room, next, need))
         return true;
-    cli_key_list_add(&key, name);
+    cli_key_list_add(&key, request->database, name);
     return cli_room_ask(keys->room, next, key.names, need, error);
 }
 
@@ -427,7 +429,8 @@ static struct cli_keys_request *cli_keys_new_request(unsigned database, struct b
 }
 
 /* Returns whether the key's owner can take it without evicting keys. */
-static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct bytes payload)
+static bool cli_keys_find_room(
+    struct cli_keys *keys, unsigned database, struct bytes name, struct bytes payload)
 {
     struct error why;
     if (!cli_room_is_watched(keys->room, keys->cli->model->slots[slot_of_key(name)].owner))
@@ -437,7 +440,7 @@ static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct 
     if (cli_room_take(keys->room, &owner, need))
         return true;
     struct cli_key_list key = { 0 };
-    cli_key_list_add(&key, name);
+    cli_key_list_add(&key, database, name);
     if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &owner, key.names, need, &why))
         cli_keys_keep_failure(keys, why.text);
     return keys->failure[0] == '\0';
@@ -446,7 +449,8 @@ static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct 
 bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     struct buffer *payload, const struct cli_key_times *times)
 {
-    if (!cli_keys_wants(keys, name) || !cli_keys_find_room(keys, name, buffer_bytes(payload))) {
+    if (!cli_keys_wants(keys, name) ||
+        !cli_keys_find_room(keys, database, name, buffer_bytes(payload))) {
         buffer_free(payload);
         keys->has_gaps |= keys->failure[0] != '\0';
         return keys->failure[0] == '\0';

@@ -14,7 +14,8 @@ struct cli_key_list {
     int64_t count;
     char names[200]; /* "a", "b", "c", ... */
 };
-void cli_key_list_add(struct cli_key_list *list, struct bytes name);
+/* The database is named unless it is 0, which also stands for function libraries. */
+void cli_key_list_add(struct cli_key_list *list, unsigned database, struct bytes name);
 
 #define CLI_KEYS_TOO_LARGE "the value is larger than the nodes accept"
 #define CLI_KEYS_REFUSED_FIELD                                                                     \

@@ -106,7 +106,7 @@ static void follow_on_key(void *context, uint64_t database, struct bytes name, b
         (import->match != NULL && !glob_matches_key(bytes_of(import->match), name)))
         return;
     if (!deletes && follow->written.count == 0)
-        cli_key_list_add(&follow->written, name);
+        cli_key_list_add(&follow->written, (unsigned)database, name);
     size_t bytes = follow_add_name(source->changed, database, name);
     source->changed_bytes += bytes;
     follow->changed_bytes += bytes;

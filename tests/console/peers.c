@@ -727,6 +727,9 @@ static void all_databases_are_copied(void)
     fill_two_databases(old);
     expect_done("-p %d --yes import %s", cluster_first_port(first), node_address(old));
     expect_two_databases(first);
+    expect_done(
+        "-p %d --yes import %s --match key:7", cluster_first_port(first), node_address(old));
+    cr_expect(slotctl_printed("(key:7, key:7 in database 3)"), "%s", slotctl_output);
     expect_done("-p %d --yes import %s", cluster_first_port(third), node_address(first->nodes[0]));
     expect_two_databases(third);
 
