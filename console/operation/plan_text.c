@@ -153,7 +153,7 @@ const char *plan_losses(const struct plan *plan)
     for (size_t i = 0; i < plan->node_count; i++)
         evicts |= plan->nodes[i].evicted_bytes > 0;
     return plan->losses[0] != '\0' ? plan->losses
-           : evicts                ? "Keys will be evicted to make room."
+           : evicts                ? "Keys may be evicted to make room."
            : plan->loses_keys      ? "Keys in the repaired slots may be lost."
                                    : "";
 }
