@@ -50,8 +50,8 @@ struct cluster_admin {
     uint32_t cancellations;
 };
 
-/* How often CLUSTER SETSLOT has closed each slot, or has assigned it to another node. Belongs to the
- * bus thread. */
+/* How often CLUSTER SETSLOT has closed or assigned each slot, except to end an import. Belongs to
+ * the bus thread. */
 static uint32_t cluster_admin_cancellations[SLOT_COUNT];
 
 static void cluster_admin_free(struct cluster_admin *job)
@@ -449,7 +449,7 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
-    if (job->ok && !job->opens_slot && !cluster_admin_takes_slot(job, cluster))
+    if (job->ok && !job->is_cancellable) /* it has neither begun a move nor ended an import */
         cluster_admin_cancellations[job->number]++;
     if (job->ok && job->timeout > 0) {
         job->begun = now;

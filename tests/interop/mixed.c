@@ -257,13 +257,18 @@ Test(mixed, a_move_to_redis_begins_when_it_knows_the_epoch_of_the_source, CASE_T
     const char *id = node_id(redis);
     node_pause(redis);
     node_expect(source, "BUMPED *", "CLUSTER BUMPEPOCH");
-    client_queue(client, "CLUSTER SETSLOT 5 MIGRATING %s", id);
-    client_flush(client);
-    wait_until(20000, strstr(node_text(source, "CLIENT LIST"), "cmd=cluster|setslot"));
-    node_expect(source, "OK", "CLUSTER SETSLOT 6 STABLE"); /* the bus thread has had its turn */
-    cr_expect_null(strchr(cluster_nodes_line(source, source), '['));
-    node_expect(source, "OK", "CLUSTER SETSLOT 5 STABLE");
-    client_expect_next(client, "-ERR The move of slot 5 was cancelled*");
+    static const char *const cancels[] = { "CLUSTER SETSLOT 5 STABLE",
+        "CLUSTER SETSLOT 5 NODE %s" };
+    for (int i = 0; i < 2; i++) {
+        client_expect(client, "PONG", "PING");
+        client_queue(client, "CLUSTER SETSLOT 5 MIGRATING %s", id);
+        client_flush(client);
+        wait_until(20000, strstr(node_text(source, "CLIENT LIST"), "cmd=cluster|setslot"));
+        node_expect(source, "OK", "CLUSTER SETSLOT 6 STABLE"); /* the bus thread has had its turn */
+        cr_expect_null(strchr(cluster_nodes_line(source, source), '['));
+        node_expect(source, "OK", cancels[i], node_id(source));
+        client_expect_next(client, "-ERR The move of slot 5 was cancelled*");
+    }
     client_queue(client, "CLUSTER SETSLOT 5 MIGRATING %s", id);
     client_flush(client);
     node_resume(redis);
