@@ -21,12 +21,19 @@ enum {
     CLOCKS_SETTLE_MS = 1500,
 };
 
+/* Whether it is a primary that no replica has replaced. */
+static bool findings_leads_shard(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    return !node->replica && node_id_is_set(&node->id) &&
+           (node->shard < 0 || model->shards[node->shard].primary == index);
+}
+
 /* What to do about a node whose address now belongs to another node. While its primary is lost, it
  * may have the only copy of its keys, wherever it is. */
-static void findings_advise_removal(
-    struct finding *finding, const struct model *model, const struct model_node *node)
+static void findings_advise_removal(struct finding *finding, const struct model *model, int index)
 {
-    const struct model_node *entry = finding_entry(model);
+    const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (entry == NULL)
         return;
@@ -36,6 +43,13 @@ static void findings_advise_removal(
             "if it is running without its nodes.conf, keep its keys, which may be the last copy, "
             "and add it again: %s replace %s HOST:PORT",
             command.text, finding->name);
+        return;
+    }
+    if (findings_leads_shard(model, index)) { /* only its keys can show where it belongs */
+        finding_advise(finding,
+            "if it was restarted with its keys but without its nodes.conf, add it again: %s "
+            "replace %s HOST:PORT; if it has no keys or is gone for good: %s remove %s",
+            command.text, finding->name, command.text, finding->name);
         return;
     }
     finding_advise(finding,
@@ -68,14 +82,6 @@ static bool findings_advise_on_target(struct finding *finding, const struct mode
             finding_node_name(model, recovery.replica).text);
     recovery_advise(model, index, &recovery, command, finding->advice, sizeof finding->advice);
     return true;
-}
-
-/* Whether it is a primary that no replica has replaced. */
-static bool findings_leads_shard(const struct model *model, int index)
-{
-    const struct model_node *node = model->nodes[index];
-    return !node->replica && node_id_is_set(&node->id) &&
-           (node->shard < 0 || model->shards[node->shard].primary == index);
 }
 
 /* If no slot is open, the keys of a shard without slots may be the rest of an interrupted move, or
@@ -127,7 +133,7 @@ static void findings_advise_on_stopped(
     if (model->nodes[index]->address.port != 0)
         findings_advise_return(finding, model, index);
     else
-        findings_advise_removal(finding, model, model->nodes[index]);
+        findings_advise_removal(finding, model, index);
     if (findings_leads_shard(model, index))
         findings_advise_saving_first(finding, model, index);
 }

@@ -470,3 +470,21 @@ Test(console_nodes_conf, rejoining_needs_the_right_address_and_all_redis_members
     wait_until(20000, node_in_sync(member, cluster->nodes[1]));
     cr_expect_eq(add_again(port, "node-down", "warning", id, replica), 0, "%s", slotctl_output);
 }
+
+/* Redis 7.0 doesn't say which shard a failed primary was in, so replace would refuse. */
+Test(console_nodes_conf, an_empty_node_of_an_unknown_shard_is_removed, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *id = scratch_printf("%.8s", node_id(primary));
+    int port = node_port(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    expect_found(port, "node-down", "warning", "has lost its address");
+    cr_expect(slotctl_printed("if it has no keys or is gone for good"), "%s", slotctl_output);
+    wait_until(FINDING_LIMIT_MS, slotctl("-p %d --yes remove %s", port, id) == 0);
+}
