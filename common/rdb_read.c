@@ -465,19 +465,32 @@ static bool rdb_read_key_name(struct rdb_reader *reader, struct bytes *name, str
 
 atomic_bool rdb_skips_checksums;
 
+static bool rdb_reader_check_end(const struct rdb_reader *reader, struct error *error)
+{
+    enum { EOF_MARK_LEN = 40 }; /* redis-cli --rdb leaves it in a file that it writes to a pipe */
+    uint64_t left = rdb_reader_bytes_left(reader);
+    if (!reader->options.is_whole || reader->options.size == RDB_SIZE_UNKNOWN || left == 0 ||
+        left == EOF_MARK_LEN)
+        return true;
+    error_set(error, "the RDB data seems to end here, but %llu more bytes follow",
+        (unsigned long long)left);
+    return rdb_reader_fail_at(reader->offset, error);
+}
+
 static bool rdb_read_checksum(
     struct rdb_reader *reader, struct rdb_record *record, struct error *error)
 {
     uint64_t start = reader->offset, stored;
     if (reader->version < RDB_VERSION_CHECKSUM)
-        return true;
+        return rdb_reader_check_end(reader, error);
     rdb_reader_update_checksum(reader);
     uint64_t computed = reader->crc;
     if (!rdb_reader_take(reader, &stored, sizeof(stored), error))
         return false;
     stored = le64toh(stored);
-    if (!reader->options.verify || stored == 0 || stored == computed ||
-        atomic_load(&rdb_skips_checksums))
+    if (!reader->options.verify || stored == 0 || atomic_load(&rdb_skips_checksums))
+        return rdb_reader_check_end(reader, error);
+    if (stored == computed)
         return true;
     error_set(error, "CRC error: the stored checksum is %016llx, but the data has %016llx",
         (unsigned long long)stored, (unsigned long long)computed);

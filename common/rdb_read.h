@@ -47,6 +47,9 @@ struct rdb_reader_options {
     struct bytes memory;
     uint64_t size; /* of the source, or RDB_SIZE_UNKNOWN; not used with memory */
     bool verify;   /* compare the checksum (rdbchecksum), unless it is 0 */
+    /* The source is a file that contains nothing else. Unless the checksum was compared, data after
+     * the end is an error: a damaged byte may have been taken for the end marker. */
+    bool is_whole;
     /* For a program that only passes values through: also read files of versions above
      * RDB_VERSION_READ_MAX, and skip what modules have stored outside of keys. */
     bool any_version;

@@ -69,13 +69,15 @@ static const char *check_plural(int64_t count)
 
 /* ---- RDB ---- */
 
-/* As aof_loader.load_rdb. */
-static int64_t check_read_rdb(void *context, int fd, const char *path, struct error *error)
+/* Returns the length of the RDB data in bytes, or -1 after an error. */
+static int64_t check_read_rdb(int fd, bool is_whole, const char *path, struct error *error)
 {
     struct rdb_reader reader;
-    struct rdb_reader_options options = {
-        .source = rdb_fd_source(&fd), .size = rdb_fd_size(fd), .verify = true, .repair = true
-    };
+    struct rdb_reader_options options = { .source = rdb_fd_source(&fd),
+        .size = rdb_fd_size(fd),
+        .verify = true,
+        .is_whole = is_whole,
+        .repair = true };
     struct rdb_load_result result;
     rdb_reader_init(&reader, &options);
     bool ok =
@@ -96,7 +98,7 @@ static bool check_rdb(const char *path, struct error *error)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return error_set(error, "cannot open %s: %s", path, strerror(errno));
-    bool ok = check_read_rdb(NULL, fd, path, error) >= 0;
+    bool ok = check_read_rdb(fd, true, path, error) >= 0;
     close(fd);
     struct origin origin;
     if (ok && origin_read(path, &origin) && origin.id[0] != '\0')
@@ -118,6 +120,11 @@ struct check_options {
     bool fix;
     int64_t at; /* -1: --at wasn't given */
 };
+
+static int64_t check_read_base(void *context, int fd, const char *path, struct error *error)
+{
+    return check_read_rdb(fd, false, path, error);
+}
 
 static bool check_knows_command(struct bytes name)
 {
@@ -202,7 +209,7 @@ static bool check_repair(const struct aof_files *files, const char *name, int fd
 static bool check_aof_part(const struct aof_files *files, const char *name, bool last,
     const struct check_options *options, struct error *error)
 {
-    struct aof_loader loader = { .load_rdb = check_read_rdb, .apply = check_accept_command };
+    struct aof_loader loader = { .load_rdb = check_read_base, .apply = check_accept_command };
     if (options->at < 0) {
         loader.apply = check_aof_command;
         loader.knows = check_knows_command;

@@ -469,11 +469,12 @@ static void data_set_delete_expired(void *context, unsigned database, struct byt
 }
 
 static int64_t data_set_load_rdb(
-    int fd, enum data_set_expired expired, bool replace, struct error *error)
+    int fd, bool is_whole, enum data_set_expired expired, bool replace, struct error *error)
 {
     struct rdb_reader reader;
     struct rdb_reader_options options = { .source = rdb_fd_source(&fd),
         .size = rdb_fd_size(fd),
+        .is_whole = is_whole,
         .verify = config_is(CONFIG_RDBCHECKSUM),
         .any_version = config_number(CONFIG_RDB_VERSION_CHECK) == CONFIG_ALL_VERSIONS,
         .repair = true };
@@ -542,7 +543,7 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
 {
     /* Keep expired keys: the commands after the base ran while these existed, and delete those
      * that expired */
-    return data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
+    return data_set_load_rdb(fd, false, EXPIRED_KEPT, false, error);
 }
 
 /* Data with a gap must not pass for a complete copy of its replication stream, so it gets an ID
@@ -622,17 +623,6 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
     return ok;
 }
 
-/* Without a checksum, only the file's size shows that a damaged byte was taken for the end marker. */
-static bool data_set_check_end(int64_t size, int64_t end, struct error *error)
-{
-    enum { EOF_MARK_LEN = 40 }; /* redis-cli --rdb leaves it in a file that it writes to a pipe */
-    return end >= size || size - end == EOF_MARK_LEN || config_is(CONFIG_RDBCHECKSUM) ||
-           error_set(error,
-               "the RDB data ends at offset %lld, but %lld more bytes follow. The file may be "
-               "damaged; start with rdbchecksum yes to verify it",
-               (long long)end, (long long)(size - end));
-}
-
 bool data_set_read_rdb(
     const char *path, enum data_set_expired expired, bool replace, struct error *error)
 {
@@ -640,10 +630,9 @@ bool data_set_read_rdb(
     if (fd < 0)
         return error_set(error, "cannot open %s: %s", path, strerror(errno));
     int64_t start = clock_monotonic_ms();
-    int64_t size = (int64_t)rdb_fd_size(fd);
-    data_set_begin_progress(size);
-    int64_t end = data_set_load_rdb(fd, expired, replace, error);
-    bool ok = (end >= 0 && data_set_check_end(size, end, error)) || error_prefix(error, "%s", path);
+    data_set_begin_progress((int64_t)rdb_fd_size(fd));
+    bool ok = data_set_load_rdb(fd, true, expired, replace, error) >= 0 ||
+              error_prefix(error, "%s", path);
     struct stat status = { 0 };
     fstat(fd, &status);
     close(fd);

@@ -880,6 +880,10 @@ Test(persistence, damage_that_ends_an_rdb_file_early_is_refused_without_checksum
     key[-2] = (char)0xff;
     file_write(node_path(node, "dump.rdb"), data, len);
     cr_expect(strstr(node_expect_refusal(node, NULL), "more bytes follow"));
+    memset(key - 1, 0, 8); /* no checksum */
+    file_write(node_path(node, "dump.rdb"), data, len);
+    node_add_config(node, "rdbchecksum yes\n");
+    cr_expect(strstr(node_expect_refusal(node, NULL), "more bytes follow"));
 }
 
 Test(persistence, damage_is_not_suspected_after_deletions, CASE_TEST)
