@@ -367,10 +367,9 @@ static bool aof_files_check_unlisted(
     return part == NULL ||
            error_set(error,
                "the directory %s contains parts of an append-only file, such as %s, but the "
-               "manifest %s.manifest is missing. Restore the manifest, or move these files aside "
-               "to start without the data. If the node crashed during its first AOF rewrite, write "
-               "the manifest yourself: \"file NAME seq 1 type b\" for the base file, and \"file "
-               "NAME seq 1 type i\" for the incremental file",
+               "manifest %s.manifest is missing. To keep the data, restore or rewrite the manifest "
+               "(see REPAIRING A MANIFEST in slotd-check-aof(8)). To start without the data, move "
+               "these files aside",
                files->dirname, part->name, files->filename);
 }
 
@@ -469,8 +468,9 @@ static bool aof_files_check_complete(const struct aof_files *files,
     const struct aof_part *part = aof_files_find_omitted(files, listing, manifest);
     return part == NULL ||
            error_set(error,
-               "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "
-               "manifest, or move the file away to start without its data",
+               "%s/%s contains data, but the manifest %s.manifest does not list it. Restore or "
+               "correct the manifest (see REPAIRING A MANIFEST in slotd-check-aof(8)), or move the "
+               "file away to start without its data",
                files->dirname, part->name, files->filename);
 }
 
@@ -497,8 +497,9 @@ static bool aof_files_check_history(
     return orphan == NULL || !aof_files_may_exceed(files, orphan->name, 0) ||
            error_set(error,
                "the manifest %s.manifest lists %s/%s as history (type h), but it is unclear "
-               "whether a rewrite has replaced that file. Restore the manifest, or move the file "
-               "away to start without its data",
+               "whether a rewrite has replaced that file. Restore or correct the manifest (see "
+               "REPAIRING A MANIFEST in slotd-check-aof(8)), or move the file away to start "
+               "without its data",
                files->filename, files->dirname, orphan->name);
 }
 
@@ -534,8 +535,8 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
         aof_files_error(files, name, "cannot read the manifest", error);
     } else if (!aof_manifest_parse(buffer_bytes(&text), manifest, error)) {
         good = error_prefix(error,
-            "the manifest %s/%s is damaged; restore it, or move it and its files away to start "
-            "without the data",
+            "the manifest %s/%s is damaged, but the data may be intact; see REPAIRING A MANIFEST "
+            "in slotd-check-aof(8)",
             files->dirname, name);
     } else if (!aof_files_check_complete(files, &listing, manifest, error) ||
                !aof_files_check_temporary(files, manifest, error) ||
