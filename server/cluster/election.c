@@ -650,10 +650,10 @@ void election_check(struct cluster *cluster)
     }
     if (!replication.has_data) {
         election_log_reason(cluster,
-            "This replica has never completed a synchronization with its master. If the "
-            "master is lost for good, promote a replica that has its data; slotctl check shows "
-            "which. CLUSTER FAILOVER TAKEOVER on this node would leave the whole shard with only "
-            "the keys that are here (see DBSIZE).");
+            "This replica has never completed a synchronization with its master, or has restarted "
+            "without keys. If the master is lost for good, promote a replica that has its data; "
+            "slotctl check shows which. CLUSTER FAILOVER TAKEOVER on this node would leave the "
+            "whole shard with only the keys that are here (see DBSIZE).");
         return;
     }
     if (!election_is_data_fresh(cluster, &replication)) {

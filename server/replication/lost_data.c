@@ -289,7 +289,8 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
 {
     if (processes->followed[0])
         return strcmp(processes->asked, processes->followed) != 0;
-    if (answer->loaded == LOADED_NOTHING && answer->is_untouched && answer->keys == 0)
+    if ((answer->loaded == LOADED_NOTHING || (question->is_elected && answer->started_empty)) &&
+        answer->is_untouched && answer->keys == 0)
         return true; /* this process has never had any data, whatever the files' times say */
     /* This node may have stayed a primary until long after the restart of its successor. A process
      * without an earlier replication ID is not the one that was promoted. */

@@ -73,9 +73,10 @@ struct replication_status replication_status(void)
         .primary_lost_data = link.lost_data };
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
-    /* An empty node has nothing to save, and only a shard ID says that it belongs here. */
-    bool is_empty_newcomer = link.succession != PRIMARY_LINK_SAME && data_set_count_keys() == 0 &&
-                             libraries_count() == 0;
+    /* Until an empty node has been connected to this primary, it can't know that the shard is
+     * empty, too. Its files may be from before the first write. */
+    bool is_empty_newcomer = (link.succession != PRIMARY_LINK_SAME || !link.ever_connected) &&
+                             data_set_count_keys() == 0 && libraries_count() == 0;
     status.has_data =
         !status.is_replica ||
         (synced >= 0 && !is_empty_newcomer && replication_is_copy_of(&target.node, link.lost_data));

@@ -134,12 +134,12 @@ Test(last_copy_replica, replica_that_was_never_in_sync_only_takes_over_by_takeov
     cluster_fill(cluster, "k", KEYS);
     struct node *empty = add_replica_that_cannot_sync(cluster, primary);
     cr_expect_eq(node_info_number(empty, "slave_repl_offset"), 0);
-    node_expect(empty, "-ERR This replica has never completed a synchronization with its master.*",
+    node_expect(empty, "-ERR This replica has never completed a synchronization with its master*",
         "CLUSTER FAILOVER FORCE");
     node_kill(primary);
     wait_until(20000, cluster_sees(empty, primary, "fail"));
     wait_until(20000, node_log_has(empty, "has never completed a synchronization with its master"));
-    node_expect(empty, "-ERR This replica has never completed a synchronization with its master.*",
+    node_expect(empty, "-ERR This replica has never completed a synchronization with its master*",
         "CLUSTER FAILOVER FORCE");
     assert_for(1500, !node_has_role(empty, "master"));
     node_expect(empty, "OK", "CLUSTER FAILOVER TAKEOVER");
@@ -175,8 +175,7 @@ Test(last_copy_replica, replica_that_follows_its_primary_to_another_shard_does_n
     node_expect(moves, "OK", "CLUSTER FLUSHSLOTS");
     node_expect(moves, "OK", "CLUSTER REPLICATE %s", node_id(stays));
     wait_until(20000, node_info_number(follows, "master_port") == node_port(stays));
-    node_expect(follows,
-        "-ERR This replica has never completed a synchronization with its master.*",
+    node_expect(follows, "-ERR This replica has never completed a synchronization with its master*",
         "CLUSTER FAILOVER FORCE");
 }
 
@@ -259,7 +258,7 @@ static void restart_without_primary(const char *config, bool has_data)
     wait_until(20000, cluster_sees(replica, primary, "fail"));
     if (!has_data) {
         node_expect(replica,
-            "-ERR This replica has never completed a synchronization with its master.*",
+            "-ERR This replica has never completed a synchronization with its master*",
             "CLUSTER FAILOVER FORCE");
         return;
     }
@@ -283,6 +282,24 @@ Test(last_copy_replica, restarted_replica_takes_over_with_its_rdb_file, CASE_TES
 Test(last_copy_replica, replica_that_was_restarted_without_its_data_does_not_take_over, CASE_TEST)
 {
     restart_without_primary("", false);
+}
+
+/* The file is from its first synchronization, when the shard had no keys yet. */
+Test(last_copy_replica, replica_that_was_restarted_with_an_empty_file_is_not_elected, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    wait_until(20000, strcmp(node_text(replica, "SAVE"), "OK") == 0);
+    cluster_fill(cluster, "k", KEYS);
+    node_kill(replica);
+    node_pause(primary);
+    node_restart(replica);
+    wait_until(20000, node_log_has(replica, "or has restarted without keys"));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+    node_resume(primary);
+    cluster_wait_ok(cluster, 20000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
 static void replace_primary_while_paused(void (*fail)(struct node *node))

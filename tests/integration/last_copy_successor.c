@@ -83,6 +83,23 @@ Test(last_copy_successor, successor_with_an_empty_file_is_replaced_by_a_paused_p
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS);
 }
 
+/* The successor starts while the other node still counts as the primary. */
+Test(last_copy_successor, replica_that_takes_over_with_an_empty_file_is_replaced, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(second, "OK", "SAVE");
+    node_kill(second);
+    cluster_fill(cluster, "k", KEYS);
+    node_pause(first);
+    node_restart(second);
+    node_expect(second, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(second, "master"));
+    node_resume(first);
+    wait_until(20000, node_in_sync(second, first));
+    cr_expect_eq(node_integer(second, "DBSIZE"), KEYS);
+}
+
 Test(last_copy_successor, successor_with_an_old_file_is_replaced_by_a_restarted_primary, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(1, 1, "%ssave 3600 1\n", long_timeout);
