@@ -21,6 +21,26 @@ static void import_add_library(
         BYTES_SHOWN(name, 80), address);
 }
 
+/* The keys can still be copied. The import fails in the end if INFO shows that there are
+ * libraries. */
+static void import_note_unlisted(
+    struct import *import, const struct address *source, const char *why)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("memory") }, info;
+    struct error error;
+    redisReply *reply =
+        client_node_ask(cli_connection_database(&import->reader, source, 0), argv, 2, 0, &error);
+    bool has_libraries = reply != NULL && reply_text(reply, &info) &&
+                         reply_field_number(info, "number_of_libraries", 0) > 0;
+    freeReplyObject(reply);
+    error_set(&error, "the source's functions were not copied: %.200s", why);
+    if (!import->functions_refused)
+        cli_announce(import->cli, "%s", error.text);
+    import->functions_refused = true;
+    if (has_libraries)
+        import->refusal = error;
+}
+
 static void import_read_libraries(struct import *import, const struct address *source)
 {
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") };
@@ -34,9 +54,8 @@ static void import_read_libraries(struct import *import, const struct address *s
         freeReplyObject(reply);
         return;
     }
-    if (reply_is_error(reply) && !import->functions_refused) /* the keys can still be copied */
-        cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
-    import->functions_refused |= reply_is_error(reply);
+    if (reply_is_error(reply))
+        import_note_unlisted(import, source, reply->str);
     for (size_t i = 0; i < reply->elements; i++)
         import_add_library(import, source, reply->element[i]);
     freeReplyObject(reply);

@@ -563,6 +563,8 @@ static void import_copies_all_keys(void)
     node_expect(old, "OK", "ACL SETUSER default -function");
     cr_expect_eq(slotctl("-n %s --from-database 0", from_old), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("the source's functions were not copied"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --from-database 0", from_old), 1, "%s", slotctl_output);
+    node_expect(old, "OK", "ACL SETUSER default +function");
 
     struct cluster *other = cluster_start(3, 0, "");
     node_expect(other->nodes[0], "OK", "ACL SETUSER reader on nopass ~* +@all -cluster");
