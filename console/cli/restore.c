@@ -491,9 +491,10 @@ const struct cli_command restore_command = {
         "Functions are restored too, unless --match is given.\n"
         "If any keys of the backup already exist in the cluster, nothing is written unless "
         "--replace or --missing is given. To continue after an interruption, run the same command "
-        "again; it doesn't overwrite keys that clients have changed in between. Expired keys are "
-        "skipped. Values larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and "
-        "are listed at the end.\n"
+        "again. If slotctl resume lists the restore, this doesn't overwrite keys that clients have "
+        "changed in between; otherwise the restore starts over. Expired keys are skipped. Values "
+        "larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and are listed at "
+        "the end.\n"
         "Keys are restored to their original databases. A cluster has only database 0, unless its "
         "nodes have set cluster-databases. If there are keys in databases that it doesn't have, "
         "nothing is written without --from-database.\n" CLI_ROOM_HELP,
