@@ -240,6 +240,29 @@ void cli_plan_warn_of_unsaved(struct cli *cli)
                 finding_node_name(model, i).text);
 }
 
+/* Redis 7 ignores the claims for a slot that it is importing. So when it hears that the source has
+ * failed over, which may take a moment, that slot has no owner in its view. */
+static void cli_plan_warn_of_outage(struct cli *cli, const struct plan *plan)
+{
+    const struct model *model = cli->model;
+    for (size_t i = 0; i < plan->step_count && model->open > 0; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind != PLAN_MOVE)
+            continue;
+        int source = model_find_id(model, &plan->nodes[step->peer].id),
+            target = model_find_id(model, &plan->nodes[step->node].id);
+        if (source == MODEL_NOBODY || target == MODEL_NOBODY || !model->nodes[source]->replica ||
+            model->nodes[target]->view.move_count == 0 ||
+            strncmp(model->nodes[target]->figures.version, "redis 7.", 8) != 0)
+            continue;
+        cli_announce(cli,
+            "warning: the source has failed over, so %s may refuse all commands (CLUSTERDOWN) "
+            "until you continue the move",
+            finding_node_name(model, target).text);
+        return;
+    }
+}
+
 /* Compares the keys of moves that haven't done so themselves, and returns the exit code. It also
  * saves the new owners: a later run compares a shard's keys only if it has seen it with its slots. */
 static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int code)
@@ -261,6 +284,8 @@ static int cli_plan_check_keys(struct cli *cli, const struct plan *plan, int cod
     if (model->has_uncounted_move)
         cli_announce(cli, "some of the moved keys can't be counted yet; run slotctl check later");
     cli_plan_warn_of_unsaved(cli);
+    if (code != CLI_DONE)
+        cli_plan_warn_of_outage(cli, plan);
     if (model->move_loss[0] == '\0' || strcmp(model->move_loss, known) == 0 ||
         strstr(cli->error, model->move_loss) != NULL)
         return code;

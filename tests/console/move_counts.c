@@ -520,3 +520,18 @@ Test(move_counts, msetex_on_a_valkey_source_is_reported, LONG_TEST)
     cr_expect(slotctl_finds(scratch_printf("-p %d", port), "keys-lost", "warning", "MSETEX"), "%s",
         slotctl_output);
 }
+
+Test(move_counts, a_move_whose_source_fails_over_warns_that_redis_may_be_down, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *successor = cluster_replica_of(cluster, cluster->nodes[0]);
+    target = cluster->nodes[1];
+    port = cluster_first_port(cluster);
+    slotctl_wait_clean(cluster);
+    start_move(slotctl_add_ballast(cluster, 0));
+    wait_until(30000, node_integer(target, "DBSIZE") > 300);
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    finish_move();
+    cr_expect(slotctl_printed("may refuse all commands"), "%s", slotctl_output);
+}
