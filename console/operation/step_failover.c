@@ -437,13 +437,12 @@ static void step_failover_on_movers(
 {
     struct bytes clients;
     struct other other;
-    struct slot_set slots;
     bool is_listed = error == NULL && reply_text(reply, &clients);
     while (is_listed && step_others_next(&clients, &other)) {
-        if (step_others_is_foreign_move(&other) && step_others_gives(&other, &slots)) {
+        if (step_others_is_foreign_move(&other)) {
             step_failover_fail(operation,
-                "another slotctl is moving slots from the primary, and Redis can crash if it hands "
-                "over meanwhile: try again when that has ended");
+                "another slotctl is moving slots from or to the primary, and Redis and Valkey can "
+                "lose keys in a failover during a move: try again when that has ended");
             return;
         }
     }
@@ -456,13 +455,16 @@ static void step_failover_on_primary_named(
     step_ask_words(operation, node, step_failover_on_movers, NULL, "CLIENT", "LIST", NULL);
 }
 
-static void step_failover_exclude_migrations(struct operation *operation)
+static void step_failover_exclude_moves(struct operation *operation)
 {
-    int peer = step_current(operation)->peer;
-    const struct model_node *primary = step_node_in_model(operation, peer);
-    if (primary != NULL && model_node_may_hide_keys(primary))
-        step_ask_words(operation, peer, step_failover_on_primary_named, NULL, "CLIENT", "SETNAME",
-            STEP_OTHERS_HANDS_OVER, NULL);
+    const struct model *model = operation->options.model;
+    bool has_other_servers = false;
+    for (size_t i = 0; model != NULL && i < model->node_count; i++)
+        has_other_servers |=
+            model->nodes[i]->figures_at != 0 && !model_node_is_slotd(model->nodes[i]);
+    if (has_other_servers)
+        step_ask_words(operation, step_current(operation)->peer, step_failover_on_primary_named,
+            NULL, "CLIENT", "SETNAME", STEP_OTHERS_HANDS_OVER, NULL);
     else
         step_failover_compare(operation);
 }
@@ -476,7 +478,7 @@ static void step_failover_on_clients(
         !changes_check_others(clients, &operation->plan.nodes[node].announced, &why))
         step_failover_fail(operation, why.text);
     else
-        step_failover_exclude_migrations(operation);
+        step_failover_exclude_moves(operation);
 }
 
 static void step_failover_on_named(

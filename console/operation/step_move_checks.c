@@ -15,7 +15,6 @@
 #include "console/model/hidden_keys.h"
 #include "console/model/model.h"
 #include "console/operation/step_move.h"
-#include "console/operation/step_move_others.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -77,29 +76,6 @@ static void step_check_strays(struct operation *operation)
     step_ask(operation, target, 1, limit, step_check_on_queued, NULL, &size, 1);
     step_ask(operation, target, 1, limit, step_check_on_queued, NULL, stats, 5);
     step_ask(operation, target, 1, limit, step_check_on_counts, NULL, &exec, 1);
-}
-
-/* --- a failover of the source: see STEP_OTHERS_HANDS_OVER --- */
-
-static void step_check_on_clients(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct bytes clients;
-    struct other other;
-    bool is_listed = error == NULL && reply_text(reply, &clients);
-    while (is_listed && step_others_next(&clients, &other)) {
-        if (step_others_hands_over(&other)) {
-            step_check_refuse(operation, node, "is failing over");
-            return;
-        }
-    }
-    step_check_continue(operation);
-}
-
-static void step_check_failover(struct operation *operation)
-{
-    step_ask_words(
-        operation, operation->move->source, step_check_on_clients, NULL, "CLIENT", "LIST", NULL);
 }
 
 /* --- a source that is a replica lists the slots of its primary, and Redis would take those --- */
@@ -519,7 +495,6 @@ static const struct {
     { step_check_writes, CHECK_FROM_OTHER },
     { step_check_streams, CHECK_FROM_OTHER },
     { step_check_jobs, CHECK_WITH_VALKEY },
-    { step_check_failover, CHECK_REDIS },
     { step_check_source_role, CHECK_REDIS },
     { step_check_room, 0 },
     { step_check_last, 0 },

@@ -452,6 +452,9 @@ static void step_crossing_on_clients(
         else if (end == CROSSING_TARGET && step_others_resets(&other))
             snprintf(crossing->found, sizeof crossing->found, "another slotctl is removing %s",
                 step_node_name(operation, node));
+        else if (step_others_hands_over(&other) && !crossing->begun)
+            snprintf(crossing->found, sizeof crossing->found,
+                "another slotctl is running a failover of %s", step_node_name(operation, node));
         else if (!crossing->entered && end == CROSSING_TARGET && step_others_receives(&other) &&
                  step_others_is_foreign_move(&other) && step_room_is_limited(operation))
             snprintf(crossing->found, sizeof crossing->found,

@@ -8,9 +8,9 @@
  * CLIENT LIST of the node from which they move. */
 void step_move_others_note(struct plan *plan, const struct plan_step *step, struct bytes clients);
 
-/* The name of a connection to a Redis primary during its failover. Redis 8.6 can crash, or keep the
- * keys that it has moved, if it hands over during an atomic migration. So a failover and such a
- * move each name a connection first, and then look for the other's. */
+/* The name of a connection to a primary during its failover, unless all nodes run slotd. If an end
+ * of a move fails over, Redis and Valkey can lose keys, refuse commands, or crash. So a failover
+ * and a move each name a connection first, and then look for the other's. */
 #define STEP_OTHERS_HANDS_OVER "slotctl-hands-over"
 /* The same for a node that is about to be reset, and a move to that node. */
 #define STEP_OTHERS_RESETS "slotctl-resets"

@@ -139,22 +139,27 @@ Test(console_at_once, atomic_moves_of_redis_in_a_ring_lose_nothing, LONG_TEST)
 }
 
 /* The name of a connection shows that another slotctl is moving slots to the node. */
-Test(console_at_once, redis_does_not_hand_over_during_an_atomic_migration, LONG_TEST)
+Test(console_at_once, a_failover_of_redis_and_a_move_exclude_each_other, CASE_TEST)
 {
-    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(2, 1, "%s", "repl-diskless-sync-delay 0\n");
     struct node *source = cluster->nodes[0];
-    int port = node_port(cluster->nodes[1]);
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(cluster->nodes[1]), status;
     slotctl_wait_clean(cluster);
     node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:100-199");
     cr_expect(slotctl("-p %d --yes failover %d", port, node_port(source)) == 1 &&
                   slotctl_printed("another slotctl is moving slots"),
         "%s", slotctl_output);
     node_expect(source, "OK", "CLIENT SETNAME slotctl-hands-over");
-    cr_expect(
-        slotctl("-p %d --yes --move-method atomic reshard --to %d --range 0", port, port) == 0 &&
-            slotctl_printed("is failing over"),
-        "%s", slotctl_output);
+    pid_t move =
+        slotctl_start(output, scratch_printf("-p %d --yes reshard --to %d --range 0", port, port));
+    wait_until(20000,
+        file_size(output) > 0 &&
+            strstr(file_read(output, NULL), "waiting: another slotctl is running a failover"));
+    node_expect(source, "OK", "CLIENT SETNAME done");
+    waitpid(move, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
 }
 
 /* An add that is still running would introduce the node again. */
