@@ -242,7 +242,7 @@ bool primary_check_identity(struct primary_link *link, struct error *error)
     static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
     const struct node_id *expected = &link->target.node;
     char line[PRIMARY_LINE_MAX];
-    if (!node_id_is_set(expected) || data_set_count_keys() == 0)
+    if (!node_id_is_set(expected))
         return true;
     if (!primary_socket_send(&link->socket, bytes_of(request), error) ||
         !primary_socket_read_line(&link->socket, line, error))

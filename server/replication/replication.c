@@ -27,7 +27,6 @@
 #include "server/replication/wait.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
-#include "server/script/libraries.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/periodic.h"
@@ -73,10 +72,10 @@ struct replication_status replication_status(void)
         .primary_lost_data = link.lost_data };
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
-    /* Until an empty node has been connected to this primary, it can't know that the shard is
+    /* Until a node without keys has been connected to this primary, it can't know that the shard is
      * empty, too. Its files may be from before the first write. */
     bool is_empty_newcomer = (link.succession != PRIMARY_LINK_SAME || !link.ever_connected) &&
-                             data_set_count_keys() == 0 && libraries_count() == 0;
+                             data_set_count_keys() == 0;
     status.has_data =
         !status.is_replica ||
         (synced >= 0 && !is_empty_newcomer && replication_is_copy_of(&target.node, link.lost_data));

@@ -160,6 +160,20 @@ Test(last_copy_replica, replica_does_not_synchronize_with_another_node_at_the_ad
         node_log_has(replica, "this replica keeps its data") || node_has_role(replica, "master"));
 }
 
+/* It would count as synchronized, and be elected with the stranger's data. */
+Test(last_copy_replica, empty_replica_does_not_synchronize_with_another_node_either, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    node_kill(replica);
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_restart(replica);
+    node_launch(primary);
+    wait_until(20000, node_log_has(replica, "the server at this address is not node"));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+}
+
 /* Its primary has moved to another shard, and takes it along. The offset that it has is far ahead
  * of that shard's, but belongs to other data. */
 Test(last_copy_replica, replica_that_follows_its_primary_to_another_shard_does_not_take_over,
@@ -289,6 +303,9 @@ Test(last_copy_replica, replica_that_was_restarted_with_an_empty_file_is_not_ele
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() end)");
     wait_until(20000, node_in_sync(replica, primary));
     wait_until(20000, strcmp(node_text(replica, "SAVE"), "OK") == 0);
     cluster_fill(cluster, "k", KEYS);
