@@ -380,34 +380,56 @@ static void import_report_evictions(struct import *import)
             keys.text);
 }
 
+/* Makes this the error of the command. An earlier one becomes a warning, so that none is hidden. */
+static void import_add_problem(struct cli *cli, struct error *last, const char *text)
+{
+    if (last->text[0] != '\0')
+        cli_announce(cli, "warning: %s", last->text);
+    error_set(last, "%s", text);
+}
+
+/* For an import that has run to its end. evictions: in this cluster; NULL if there were none.
+ * Returns the exit code. */
+static int import_report_problems(
+    struct import *import, const struct cli_keys *total, const struct error *evictions)
+{
+    struct cli *cli = import->cli;
+    struct error last = import->refusal, text;
+    if (!cli_replicas_check(cli, &text))
+        import_add_problem(cli, &last, text.text);
+    if (import->strays > 0) {
+        text = import_describe_strays(import,
+            import->follow ? ", and import again with --follow --replace before you switch over"
+                           : ", and then import again");
+        import_add_problem(cli, &last, text.text);
+    }
+    if (evictions != NULL)
+        import_add_problem(cli, &last, evictions->text);
+    if (import->doubt != NULL) {
+        error_set(&text,
+            "%s\nto overwrite all keys again, including those that clients have changed since, "
+            "repeat the import with --replace",
+            import->doubt);
+        import_add_problem(cli, &last, text.text);
+    }
+    if (import->doubt != NULL || (import->replace && total->refused.count > 0))
+        operation_file_undone(cli->file); /* `resume` would skip their old values, and succeed */
+    if (total->refused.count > 0) {
+        import_add_problem(cli, &last, "");
+        return cli_keys_fail_refused(cli, total);
+    }
+    return last.text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", last.text);
+}
+
 /* Returns the exit code. */
 static int import_report(struct import *import, const struct cli_keys *total)
 {
     struct cli *cli = import->cli;
     struct error evictions;
-    if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
-        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
+    bool has_evicted = !cli_room_report(&import->room, &evictions);
     cli_set(cli, "refused", json_integer(total->refused.count));
-    if (import->failure[0] == '\0' && import->doubt != NULL) {
-        operation_file_undone(cli->file); /* `resume` would skip their old values, and succeed */
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s\nto overwrite all keys again, including those that clients have changed since, "
-            "repeat the import with --replace",
-            import->doubt);
-    }
-    if (import->failure[0] == '\0' && total->refused.count > 0) {
-        if (import->replace) /* `resume` would skip their old values, and succeed */
-            operation_file_undone(cli->file);
-        return cli_keys_fail_refused(cli, total);
-    }
-    if (import->failure[0] == '\0' && import->strays > 0 && import->refusal.text[0] == '\0')
-        import->refusal = import_describe_strays(import,
-            import->follow ? ", and import again with --follow --replace before you switch over"
-                           : ", and then import again");
     if (import->failure[0] == '\0')
-        return import->refusal.text[0] == '\0' && cli_replicas_check(cli, &import->refusal)
-                   ? CLI_DONE
-                   : cli_fail(cli, CLI_PROBLEM, "%s", import->refusal.text);
+        return import_report_problems(import, total, has_evicted ? &evictions : NULL);
     if (import->follow && import->written == NULL)
         return cli_fail(cli, CLI_PROBLEM, "%s\nno keys were copied", import->failure);
     if (import->follow)

@@ -616,6 +616,13 @@ Test(console_nodes, import_waits_for_a_brief_clusterdown)
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(ends[1]), node_address(ends[0])), 1);
     cr_expect(slotctl_printed("2 keys could not be copied"), "%s", slotctl_output);
     node_expect(ends[1], "value", "GET a");
+
+    /* Another problem doesn't hide this one. */
+    node_expect(ends[0], "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() end)");
+    node_expect(ends[0], "OK", "ACL SETUSER default -function");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(ends[1]), node_address(ends[0])), 1);
+    cr_expect(slotctl_printed("2 keys could not be copied"), "%s", slotctl_output);
 }
 
 /* Ten keys expire per millisecond, so some are read in their last one. */
