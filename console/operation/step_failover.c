@@ -47,6 +47,8 @@ void step_failover_fail(struct operation *operation, const char *why)
     snprintf(operation->report.resume, sizeof operation->report.resume, "%s %.*s",
         step_command_line(operation, step->node).text, (int)command.len, command.data);
     buffer_free(&command);
+    if (operation->options.file != NULL) /* the failover is only a part, as in `replace` */
+        step_write_resume(operation, step->node);
     step_end(operation, OPERATION_FAILED, "%s did not take over from %s: %.300s",
         step_node_name(operation, step->node), step_node_name(operation, step->peer), why);
 }
