@@ -108,6 +108,7 @@ struct move_crossing {
     int diverted;        /* a slot that it has found on its way to a third node; -1: none */
     bool is_port_closed; /* the current check has found one end down */
     bool target_hangs;   /* the current check has waited for it in vain */
+    int replica;         /* an end that the current check has found to be a replica; -1: none */
     bool target_changes; /* another slotctl is changing the target, see changes.h */
     uint64_t seen, last; /* slots opened by others, in this check and in the previous one */
     uint64_t stale;      /* the same for slots whose move was abandoned */

@@ -257,6 +257,15 @@ static void step_crossing_fail_diverted(struct operation *operation)
     step_crossing_fail(operation, operation->move->source, text);
 }
 
+static void step_crossing_fail_replaced(struct operation *operation)
+{
+    char text[200];
+    int node = operation->move->crossing.replica;
+    snprintf(text, sizeof text, "%.60s has become a replica since the move was planned",
+        step_node_name(operation, node));
+    step_crossing_fail(operation, node, text);
+}
+
 static bool step_crossing_awaits_epoch(const struct operation *operation)
 {
     const struct move_crossing *crossing = &operation->move->crossing;
@@ -293,6 +302,8 @@ static void step_crossing_answered(struct operation *operation)
         step_crossing_is_found(operation);
     else if (crossing->diverted >= 0)
         step_crossing_fail_diverted(operation);
+    else if (crossing->replica >= 0 && !crossing->entered)
+        step_crossing_fail_replaced(operation);
     else if (crossing->target_changes)
         step_crossing_fail(operation, operation->move->target,
             "another slotctl is changing the target, and may restart it: try again when that has "
@@ -588,6 +599,8 @@ static void step_crossing_on_nodes(
         }
         if (end == CROSSING_SOURCE)
             step_crossing_find_diverted(operation, &view);
+        if (model_view_own(&view)->flags & NODE_REPLICA)
+            crossing->replica = node;
         step_crossing_read_epochs(crossing, end, &view);
         model_view_free(&view);
     }
@@ -614,7 +627,7 @@ static void step_crossing_look(struct operation *operation)
     move->crossing.found[0] = move->crossing.error[0] = '\0';
     move->crossing.sure = move->crossing.target_hangs = move->crossing.is_port_closed = false;
     move->crossing.must_yield = false;
-    move->crossing.diverted = -1;
+    move->crossing.diverted = move->crossing.replica = -1;
     move->crossing.seen = 0;
     move->crossing.epochs[CROSSING_SOURCE] = move->crossing.highest_epoch = 0;
     move->crossing.asked_at = client_now();

@@ -145,7 +145,7 @@ Test(console_at_once, a_failover_of_redis_and_a_move_exclude_each_other, CASE_TE
     struct cluster *cluster = cluster_start(2, 1, "%s", "repl-diskless-sync-delay 0\n");
     struct node *source = cluster->nodes[0];
     const char *output = scratch_path("reshard.out");
-    int port = node_port(cluster->nodes[1]), status;
+    int port = node_port(cluster->nodes[1]);
     slotctl_wait_clean(cluster);
     node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:100-199");
     cr_expect(slotctl("-p %d --yes failover %d", port, node_port(source)) == 1 &&
@@ -157,9 +157,14 @@ Test(console_at_once, a_failover_of_redis_and_a_move_exclude_each_other, CASE_TE
     wait_until(20000,
         file_size(output) > 0 &&
             strstr(file_read(output, NULL), "waiting: another slotctl is running a failover"));
+    node_expect(cluster_replica_of(cluster, source), "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(source, "slave"));
     node_expect(source, "OK", "CLIENT SETNAME done");
-    waitpid(move, &status, 0);
-    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+    waitpid(move, NULL, 0);
+    cr_expect(strstr(file_read(output, NULL), "has become a replica since"), "%s",
+        file_read(output, NULL));
+    slotctl_wait_clean(cluster);
+    cr_expect_eq(slotctl("-p %d --yes resume 2", port), 0, "%s", slotctl_output);
 }
 
 /* An add that is still running would introduce the node again. */
