@@ -163,7 +163,7 @@ bool primary_check_hold_back_without_info(struct primary_link *link, struct erro
     return primary_check_hold_back(link, serves ? LOST_DATA_SERVES : LOST_DATA_SOME, is_new, error);
 }
 
-bool primary_check_may_sync(
+static bool primary_check_data(
     struct primary_link *link, const struct lost_data_question *question, struct error *error)
 {
     link->reload_sequence = persistence_reload_sequence();
@@ -188,6 +188,41 @@ bool primary_check_may_sync(
     }
     return !primary_check_hold_back(
         link, lost, strcmp(before, link->processes.lacking) != 0, error);
+}
+
+/* In a cluster, another node may have taken the primary's address. False: it has, or the connection
+ * is lost. A refusal of CLUSTER MYID counts as the right ID. */
+static bool primary_check_identity(struct primary_link *link, struct error *error)
+{
+    static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
+    const struct node_id *expected = &link->target.node;
+    char line[PRIMARY_LINE_MAX];
+    if (!node_id_is_set(expected))
+        return true;
+    if (!primary_socket_send(&link->socket, bytes_of(request), error) ||
+        !primary_socket_read_line(&link->socket, line, error))
+        return false;
+    if (line[0] != '$' && !strstr(line, "cluster support disabled"))
+        return true;
+    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, error))
+        return false;
+    return strcmp(line, expected->text) == 0 ||
+           error_set(error,
+               "the server at this address is not node %s, so this replica keeps its data",
+               expected->text);
+}
+
+/* A stranger may be the primary with an empty disk, and is then replaced. But the primary may also
+ * return elsewhere, or with its files. So only a replica that was in sync draws that conclusion. */
+bool primary_check_may_sync(
+    struct primary_link *link, const struct lost_data_question *question, struct error *error)
+{
+    if (primary_check_identity(link, error))
+        return primary_check_data(link, question, error);
+    if (link->has_followed &&
+        (link->doubted_ms != 0 || clock_unix_ms() - question->current_ms < WATCH_GAP_MS))
+        primary_check_data(link, question, error);
+    return false;
 }
 
 /* A sibling may still be listed under the former primary of the shard. */
@@ -235,26 +270,6 @@ struct lost_data_question primary_check_make_question(struct primary_link *link,
         .sibling_offset =
             primary_check_find_sibling_offset(&link->target.node, journal_offset(journal)),
         .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
-}
-
-bool primary_check_identity(struct primary_link *link, struct error *error)
-{
-    static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
-    const struct node_id *expected = &link->target.node;
-    char line[PRIMARY_LINE_MAX];
-    if (!node_id_is_set(expected))
-        return true;
-    if (!primary_socket_send(&link->socket, bytes_of(request), error) ||
-        !primary_socket_read_line(&link->socket, line, error))
-        return false;
-    if (line[0] != '$' && !strstr(line, "cluster support disabled"))
-        return true;
-    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, error))
-        return false;
-    return strcmp(line, expected->text) == 0 ||
-           error_set(error,
-               "the server at this address is not node %s, so this replica keeps its data",
-               expected->text);
 }
 
 struct full_sync_guard primary_check_make_guard(const struct primary_link *link,

@@ -45,16 +45,14 @@ int64_t primary_check_current_ms(const struct primary_link *link);
  * during the wait. Returns whether the wait continues. */
 bool primary_check_hold_back_without_info(struct primary_link *link, struct error *error);
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
- * does it. So it keeps its data for as long as that may take, and does not synchronize. */
+ * does it. So it keeps its data for as long as that may take, and does not synchronize. Nor does it
+ * with another node at the primary's address. */
 bool primary_check_may_sync(
     struct primary_link *link, const struct lost_data_question *question, struct error *error);
 /* `history` and `loaded` are filled in, and must live as long as the result. */
 struct lost_data_question primary_check_make_question(struct primary_link *link,
     const struct stream_position *have, struct journal_history *history,
     struct data_set_stream *loaded);
-/* In a cluster, another node may have taken the primary's address. False: it has, or the connection
- * is lost. A refusal of CLUSTER MYID counts as the right ID. */
-bool primary_check_identity(struct primary_link *link, struct error *error);
 struct full_sync_guard primary_check_make_guard(const struct primary_link *link,
     const struct lost_data_question *question, const struct stream_position *answer);
 

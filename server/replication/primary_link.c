@@ -297,8 +297,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     struct data_set_stream loaded;
     struct lost_data_question question =
         primary_check_make_question(link, &have, &history, &loaded);
-    /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
-    if (!primary_check_may_sync(link, &question, error) || !primary_check_identity(link, error))
+    if (!primary_check_may_sync(link, &question, error))
         return END_RETRY;
     if (link->target.failover && link->processes.is_replica &&
         !failover_check_target(link->processes.offset, error))

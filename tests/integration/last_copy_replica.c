@@ -160,6 +160,23 @@ Test(last_copy_replica, replica_does_not_synchronize_with_another_node_at_the_ad
         node_log_has(replica, "this replica keeps its data") || node_has_role(replica, "master"));
 }
 
+/* The primary may only have been started in the wrong directory. */
+Test(last_copy_replica, outdated_replica_does_not_replace_an_empty_node_at_the_address, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_add_config(primary, "appendonly no\n");
+    node_launch(primary);
+    node_restart(replica);
+    wait_until(20000, node_log_has(replica, "the server at this address is not node"));
+    cr_expect(node_has_role(replica, "slave") && !node_log_has(replica, "tries to take over"));
+}
+
 /* It would count as synchronized, and be elected with the stranger's data. */
 Test(last_copy_replica, empty_replica_does_not_synchronize_with_another_node_either, CASE_TEST)
 {
