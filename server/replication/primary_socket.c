@@ -325,8 +325,11 @@ bool primary_socket_read_line(struct primary_socket *socket, char *line, struct 
             if (line[0])
                 return true;
         if (socket->input.len >= PRIMARY_LINE_MAX)
-            return error_set(
-                error, "the primary sent a line of more than %d bytes", PRIMARY_LINE_MAX);
+            return error_set(error, "the primary sent a line of more than %d bytes%s",
+                PRIMARY_LINE_MAX,
+                bytes_start_with(buffer_bytes(&socket->input), BYTES("-DENIED"))
+                    ? ": it is in protected mode (-DENIED)"
+                    : "");
         switch (primary_socket_receive(socket, PRIMARY_LINE_MAX, PRIMARY_REPL_TIMEOUT, error)) {
         case PRIMARY_BROKEN:
             return false;
