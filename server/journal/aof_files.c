@@ -656,7 +656,10 @@ bool aof_files_keep_unlisted(
     if (!aof_files_list(files, &listing, error))
         return false;
     const struct aof_part *part = aof_files_find_unloaded(files, &listing, manifest);
-    bool good = part == NULL || aof_files_size(files, files->temporary_increment) <= SELECT_MAX ||
+    /* A manifest that was written by hand may list only the base of an interrupted first
+     * rewrite. */
+    bool may_be_needed = part != NULL || aof_manifest_last_increment(manifest) == NULL;
+    bool good = !may_be_needed || aof_files_size(files, files->temporary_increment) <= SELECT_MAX ||
                 aof_files_set_aside(files, files->temporary_increment, error);
     for (; good && part != NULL; part = aof_files_find_unloaded(files, &listing, manifest)) {
         good = aof_files_set_aside(files, part->name, error);
