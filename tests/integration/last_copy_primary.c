@@ -942,9 +942,10 @@ Test(last_copy_primary, restarted_primary_does_not_hand_over_past_a_better_repli
  * synchronizes proves nothing. */
 Test(last_copy_primary, restarted_primary_changes_no_slot_while_it_waits_for_its_replica, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(2, 2, "%s", long_timeout);
+    struct cluster *cluster = cluster_start(2, 2, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
     const char *target = node_id(cluster->nodes[1]);
+    cluster_fill(cluster, "k", KEYS); /* or the wait would last as long as the client's timeout */
     node_pause(replica);
     node_kill(primary);
     int64_t begun = now_ms();
