@@ -498,6 +498,22 @@ Test(persistence, unlisted_increment_beside_a_leftover_base_is_kept, CASE_TEST)
     node_expect(node, "11", "DBSIZE");
 }
 
+/* As after a crash in the first rewrite, if the user then writes the manifest. */
+Test(persistence, temporary_increment_is_kept_if_the_manifest_has_only_a_base, CASE_TEST)
+{
+    struct node *node = node_start("appendonly yes\n");
+    write_keys(node, 0, 10);
+    node_stop(node);
+    const char *folder = node_path(node, "appendonlydir");
+    cr_assert_eq(
+        shell_run(20000, NULL,
+            "cd %s && mv *.incr.aof temp-appendonly.aof.incr && sed -i '/type i/d' *.manifest",
+            folder),
+        0);
+    node_restart(node);
+    cr_expect(node_log_has(node, "renamed to temp-appendonly.aof.incr.unlisted-"));
+}
+
 Test(persistence, manifest_that_has_lost_a_line_is_refused)
 {
     if (!server_is_slotd())
