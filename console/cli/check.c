@@ -3,6 +3,7 @@
 #include "console/cli/cli_findings.h"
 #include "console/cli/resume.h"
 #include "console/client/client.h"
+#include "console/client/read_only.h"
 #include "console/model/guard.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
@@ -49,28 +50,34 @@ static bool check_dismiss(struct cli *cli)
     struct model *model = cli_model_with_losses(cli);
     if (model == NULL)
         return false;
+    const char *verb = cli->options.dry_run ? "would dismiss" : "dismissing";
     for (unsigned i = 0; i < model->log.loss_count; i++)
         if (model->log.losses[i].wall <= now)
-            cli_print(cli, "dismissing: %s\n", model->log.losses[i].text);
+            cli_print(cli, "%s: %s\n", verb, model->log.losses[i].text);
     if (model->damaged_file[0] != '\0')
-        cli_print(cli, "dismissing: the damaged state file %s\n", model->damaged_file);
-    lost_keys_dismiss(model, now);
+        cli_print(cli, "%s: the damaged state file %s\n", verb, model->damaged_file);
+    if (!cli->options.dry_run)
+        lost_keys_dismiss(model, now);
     return true;
 }
 
 static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
+    struct error error;
+    bool dismisses = arguments->values[CHECK_DISMISS] != NULL && !cli->options.dry_run;
+    if (dismisses && !read_only_permits(&cli->options.client, &error))
+        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s", error.text);
     if (arguments->values[CHECK_DISMISS] != NULL && !check_dismiss(cli))
         return CLI_NO_CONNECTION;
     struct finding_text holders = { "" };
-    if (arguments->values[CHECK_DISMISS] != NULL)
+    if (dismisses)
         holders = guard_name_protected_nodes(cli->model);
     bool quiet = arguments->values[CHECK_QUIET] != NULL;
     bool hot_keys = arguments->values[CHECK_HOT_KEYS] != NULL;
     struct model *model = cli_find_all(cli, hot_keys, quiet);
     if (model == NULL)
         return CLI_NO_CONNECTION;
-    if (arguments->values[CHECK_DISMISS] != NULL && !last_seen_update(model, true))
+    if (dismisses && !last_seen_update(model, true))
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was dismissed, because slotctl can't write to its state directory "
             "($XDG_STATE_HOME/slotctl or ~/.local/state/slotctl)");

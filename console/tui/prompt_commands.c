@@ -4,6 +4,7 @@
 
 #include "common/words.h"
 #include "console/client/client.h"
+#include "console/client/read_only.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
@@ -261,8 +262,13 @@ static void prompt_run_output(struct tui *tui, const struct bytes *arguments, si
 
 static void prompt_run_dismiss(struct tui *tui, const struct bytes *arguments, size_t count)
 {
+    struct error error;
     if (tui->live == NULL)
         return;
+    if (!read_only_permits(client_options(tui->client), &error)) {
+        tui_show_message(tui, MODEL_BAD, "%s", error.text);
+        return;
+    }
     lost_keys_dismiss(tui->live, client_wall_clock());
     if (!last_seen_update(tui->live, true))
         tui_show_message(tui, MODEL_BAD,

@@ -42,6 +42,9 @@ Test(loss_reports, lost_keys_are_reported)
     waitpid(watch, NULL, 0);
     terminal_wait(terminal, SHOW_MS, "was restarted without them");
     quit(terminal);
+    slotctl("%s --dry-run check --dismiss", options);
+    cr_expect(slotctl_printed("would dismiss"), "%s", slotctl_output);
+    slotctl("%s --read-only check --dismiss", options);
     cr_expect(slotctl_finds(options, "keys-lost", "problem", "restarted"), "%s", slotctl_output);
     terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
     terminal_wait(terminal, SHOW_MS, " FAIL ");
