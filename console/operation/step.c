@@ -262,8 +262,9 @@ void step_write_resume(struct operation *operation, int node)
     struct buffer command = { 0 };
     buffer_printf(&command, "%s ", step_command_line(operation, node).text);
     size_t start = command.len;
-    /* fix finds out what is left of a repair. */
-    if (file != NULL && (operation->plan.kind != PLAN_REPAIR || operation->plan.is_precaution))
+    /* fix finds out what is left of a repair, but half of a swap is enough to end one-host. */
+    if (file != NULL && (operation->plan.kind != PLAN_REPAIR || operation->plan.is_precaution ||
+                            strcmp(operation->plan.finding, "one-host") == 0))
         operation_file_write_resume(file, &command);
     else
         plan_write_command(&operation->plan, &command);
