@@ -116,6 +116,21 @@ int cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
     return code;
 }
 
+int cli_add_problem(struct cli *cli, const char *format, ...)
+{
+    va_list args;
+    const char *line = cli->error;
+    for (const char *prefix = "warning: "; *line != '\0'; prefix = "    ") {
+        size_t len = strcspn(line, "\n");
+        cli_announce(cli, "%s%.*s", prefix, (int)len, line);
+        line += len + (line[len] != '\0');
+    }
+    va_start(args, format);
+    text_vprint_lines(cli->error, sizeof cli->error, format, args);
+    va_end(args);
+    return CLI_PROBLEM;
+}
+
 void cli_print(const struct cli *cli, const char *format, ...)
 {
     if (!cli->options.json) {

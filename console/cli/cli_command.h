@@ -97,6 +97,9 @@ struct cli {
  * message may quote a node's reply: see text_vprint_lines. */
 int cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* For a command that can have several problems. As cli_fail with CLI_PROBLEM, but an error that is
+ * already stored is first printed as a warning. */
+int cli_add_problem(struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints to standard output; nothing with --json. */
 void cli_print(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

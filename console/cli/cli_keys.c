@@ -194,7 +194,7 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
 int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys)
 {
     struct format count;
-    return cli_fail(cli, CLI_PROBLEM, "%s key%s refused: %s\n%s",
+    return cli_add_problem(cli, "%s key%s refused: %s\n%s",
         format_count(&count, keys->refused.count), keys->refused.count == 1 ? "" : "s",
         keys->refused.names, keys->refusal);
 }

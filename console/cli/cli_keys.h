@@ -86,7 +86,7 @@ bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name
 bool cli_keys_look_for(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Adds the keys that were refused in a later pass. The message of the first refusal is kept. */
 void cli_keys_add_refused(struct cli_keys *keys, const struct cli_keys *more);
-/* Fails the command, and names the keys whose values were refused. */
+/* Calls cli_add_problem, and names the keys whose values were refused. */
 int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys);
 /* Waits for all outstanding replies. */
 bool cli_keys_finish(struct cli_keys *keys);

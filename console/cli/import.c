@@ -380,45 +380,36 @@ static void import_report_evictions(struct import *import)
             keys.text);
 }
 
-/* Makes this the error of the command. An earlier one becomes a warning, so that none is hidden. */
-static void import_add_problem(struct cli *cli, struct error *last, const char *text)
-{
-    if (last->text[0] != '\0')
-        cli_announce(cli, "warning: %s", last->text);
-    error_set(last, "%s", text);
-}
-
 /* For an import that has run to its end. evictions: in this cluster; NULL if there were none.
  * Returns the exit code. */
 static int import_report_problems(
     struct import *import, const struct cli_keys *total, const struct error *evictions)
 {
     struct cli *cli = import->cli;
-    struct error last = import->refusal, text;
-    if (!cli_replicas_check(cli, &text))
-        import_add_problem(cli, &last, text.text);
+    struct error text;
+    bool has_skipped = !cli_replicas_check(cli, &text);
+    int code = CLI_DONE;
+    cli->error[0] = '\0';
+    if (has_skipped)
+        code = cli_add_problem(cli, "%s", text.text);
     if (import->strays > 0) {
         text = import_describe_strays(import,
             import->follow ? ", and import again with --follow --replace before you switch over"
                            : ", and then import again");
-        import_add_problem(cli, &last, text.text);
+        code = cli_add_problem(cli, "%s", text.text);
     }
-    if (evictions != NULL)
-        import_add_problem(cli, &last, evictions->text);
-    if (import->doubt != NULL) {
-        error_set(&text,
+    if (import->refusal.text[0] != '\0')
+        code = cli_add_problem(cli, "%s", import->refusal.text);
+    if (total->refused.count > 0)
+        code = cli_keys_fail_refused(cli, total);
+    if (import->doubt != NULL)
+        code = cli_add_problem(cli,
             "%s\nto overwrite all keys again, including those that clients have changed since, "
             "repeat the import with --replace",
             import->doubt);
-        import_add_problem(cli, &last, text.text);
-    }
     if (import->doubt != NULL || (import->replace && total->refused.count > 0))
         operation_file_undone(cli->file); /* `resume` would skip their old values, and succeed */
-    if (total->refused.count > 0) {
-        import_add_problem(cli, &last, "");
-        return cli_keys_fail_refused(cli, total);
-    }
-    return last.text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", last.text);
+    return evictions != NULL ? cli_add_problem(cli, "%s", evictions->text) : code;
 }
 
 /* Returns the exit code. */
@@ -504,10 +495,11 @@ static int import_copy_all(void *context)
     import_follow_free(import->follower);
     import_report_evictions(import);
     int code = import_report(import, &total);
-    if (code != CLI_DONE || loss.text[0] == '\0' || import->follow)
+    if (import->failure[0] != '\0' || loss.text[0] == '\0' || import->follow)
         return code;
-    operation_file_undone(cli->file); /* all that the source still has is copied */
-    return cli_fail(cli, CLI_PROBLEM, "%s", loss.text);
+    if (code == CLI_DONE)
+        operation_file_undone(cli->file); /* all that the source still has is copied */
+    return cli_add_problem(cli, "%s", loss.text);
 }
 
 /* Writes this command without --follow, --replace and --accept-loss. Returns whether the source has

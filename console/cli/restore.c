@@ -277,12 +277,65 @@ static bool restore_is_unrecorded(const struct restore *restore)
     return restore->replace && restore->cli->file == NULL;
 }
 
-static int restore_report(struct restore *restore, const struct cli_keys *keys)
+/* For a restore that has run to its end. Returns the exit code. */
+static int restore_report_problems(struct restore *restore, const struct cli_keys *keys)
 {
-    struct error *refusal = &restore->refusal;
     struct cli *cli = restore->cli;
     struct format count, bytes;
-    struct error evictions, skipped;
+    struct error skipped;
+    bool has_skipped = !cli_replicas_check(cli, &skipped);
+    int code = CLI_DONE;
+    cli->error[0] = '\0';
+    if (has_skipped)
+        code = cli_add_problem(cli, "%s", skipped.text);
+    if (restore->refusal.text[0] != '\0')
+        code = cli_add_problem(cli, "%s", restore->refusal.text);
+    if (restore->left_out)
+        code = cli_add_problem(cli,
+            "the keys or functions that were refused or skipped may still have their old values\n"
+            "to overwrite all keys again, repeat the restore with --replace");
+    if (restore->too_large.count > 0)
+        code = cli_add_problem(cli,
+            "%s key%s skipped: %s\n"
+            "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len "
+            "and client-query-buffer-limit, then restore with %s",
+            format_count(&count, restore->too_large.count),
+            restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
+            format_bytes(&bytes, (int64_t)restore->largest),
+            restore->replace ? "--replace --match PATTERN. Escape *, ?, [ and \\ in a name; a "
+                               "pattern applies to all databases"
+                             : "--missing");
+    if (keys->refused.count > 0)
+        code = cli_keys_fail_refused(cli, keys);
+    if (keys->skipped > 0)
+        code = cli_add_problem(cli,
+            "%s skipped (see above), because clients may have changed them since the restore "
+            "began. They may still contain old data\n"
+            "to overwrite all keys again, including those that clients have changed, repeat the "
+            "restore with --replace",
+            format_keys(&count, keys->skipped));
+    if (restore->unsure.text[0] != '\0')
+        code = cli_add_problem(cli,
+            "%s\nto overwrite all keys again, including those that clients have changed since, "
+            "repeat the restore with --replace",
+            restore->unsure.text);
+    if (restore->strays == 0)
+        return code;
+    if (code == CLI_DONE)
+        operation_file_undone(cli->file); /* a rerun would skip them again */
+    return cli_add_problem(cli,
+        "%s skipped in slots that their nodes didn't own. Such keys may be outdated, or may be the "
+        "only copy\n"
+        "to add them, restore the RDB files one by one with --missing; this may bring back deleted "
+        "keys",
+        format_keys(&count, restore->strays));
+}
+
+static int restore_report(struct restore *restore, const struct cli_keys *keys)
+{
+    struct cli *cli = restore->cli;
+    struct format count, bytes;
+    struct error evictions;
     cli_set(cli, "restored", json_integer(keys->written));
     cli_set(cli, "refused", json_integer(keys->refused.count));
     cli_set(cli, "too_large", json_integer(restore->too_large.count));
@@ -305,51 +358,8 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
                                            : "to continue, run the same command again");
     if (restore->replace) /* a rerun should replace all keys again */
         operation_file_undone(cli->file);
-    if (!kept)
-        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
-    if (restore->unsure.text[0] != '\0')
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s\nto overwrite all keys again, including those that clients have changed since, "
-            "repeat the restore with --replace",
-            restore->unsure.text);
-    if (keys->skipped > 0)
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s skipped (see above), because clients may have changed them since the restore "
-            "began. They may still contain old data\n"
-            "to overwrite all keys again, including those that clients have changed, repeat the "
-            "restore with --replace",
-            format_keys(&count, keys->skipped));
-    if (keys->refused.count > 0)
-        return cli_keys_fail_refused(cli, keys);
-    if (restore->too_large.count > 0)
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s key%s skipped: %s\n"
-            "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len "
-            "and client-query-buffer-limit, then restore with %s",
-            format_count(&count, restore->too_large.count),
-            restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
-            format_bytes(&bytes, (int64_t)restore->largest),
-            restore->replace ? "--replace --match PATTERN. Escape *, ?, [ and \\ in a name; a "
-                               "pattern applies to all databases"
-                             : "--missing");
-    if (restore->left_out)
-        return cli_fail(cli, CLI_PROBLEM,
-            "the keys or functions that were refused or skipped may still have their old "
-            "values\n"
-            "to overwrite all keys again, repeat the restore with --replace");
-    if (refusal->text[0] != '\0')
-        return cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
-    if (!cli_replicas_check(cli, &skipped))
-        return cli_fail(cli, CLI_PROBLEM, "%s", skipped.text);
-    if (restore->strays == 0)
-        return CLI_DONE;
-    operation_file_undone(cli->file); /* a rerun would skip them again */
-    return cli_fail(cli, CLI_PROBLEM,
-        "%s skipped in slots that their nodes didn't own. Such keys may be outdated, or may be the "
-        "only copy\n"
-        "to add them, restore the RDB files one by one with --missing; this may bring back deleted "
-        "keys",
-        format_keys(&count, restore->strays));
+    int code = restore_report_problems(restore, keys);
+    return kept ? code : cli_add_problem(cli, "%s", evictions.text);
 }
 
 /* Functions come first: an application may call them as soon as it finds its keys. */
