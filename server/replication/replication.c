@@ -73,9 +73,10 @@ struct replication_status replication_status(void)
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
     /* Until a node without keys has been connected to this primary, it can't know that the shard is
-     * empty, too. Its files may be from before the first write. */
+     * empty, too. Its files may be from before the first write. If the primary has lost data, this
+     * node has its function libraries. */
     bool is_empty_newcomer = (link.succession != PRIMARY_LINK_SAME || !link.ever_connected) &&
-                             data_set_count_keys() == 0;
+                             data_set_count_keys() == 0 && !link.lost_data;
     status.has_data =
         !status.is_replica ||
         (synced >= 0 && !is_empty_newcomer && replication_is_copy_of(&target.node, link.lost_data));

@@ -511,6 +511,23 @@ Test(last_copy_primary, primary_with_an_old_rdb_file_is_replaced_at_another_addr
     wait_until(20000, strcmp(node_text(replica, "GET {b1}key"), "new") == 0);
 }
 
+Test(last_copy_primary, primary_without_its_libraries_is_replaced_at_another_address, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sbind 127.0.0.1 127.0.0.2\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 1 end)");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_add_config(primary, "cluster-announce-ip 127.0.0.2\n");
+    node_restart(primary);
+    wait_until(20000, node_info_is(replica, "master_host", "127.0.0.2"));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(20000, node_has_role(replica, "master"));
+    node_expect(replica, "1", "FCALL f 0");
+}
+
 /* Then the file has a replication ID that the replica no longer has. */
 Test(last_copy_primary, primary_with_an_rdb_file_from_before_a_failover_is_replaced, CASE_TEST)
 {
