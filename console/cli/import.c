@@ -398,6 +398,8 @@ static int import_report_problems(
                            : ", and then import again");
         code = cli_add_problem(cli, "%s", text.text);
     }
+    if (import->uncopied.text[0] != '\0')
+        code = cli_add_problem(cli, "%s", import->uncopied.text);
     if (import->refusal.text[0] != '\0')
         code = cli_add_problem(cli, "%s", import->refusal.text);
     if (total->refused.count > 0)

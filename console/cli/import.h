@@ -74,6 +74,7 @@ struct import {
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct cli_functions functions;
     struct error refusal;   /* names the libraries that were refused; empty: none */
+    struct error uncopied;  /* why `functions` lacks some of the source's; empty: it doesn't */
     const char *doubt;      /* why keys may have their old values despite --replace; or NULL */
     bool functions_refused; /* the source has refused to list them, and that was reported */
     bool stale;             /* the source has lost its primary, and that was reported */

@@ -639,7 +639,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     cli_set(cli, "changes", json_integer(keys.written));
     cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));
     if (!follow_has_failed(follow) && total->refused.count == 0 && follow->import->strays == 0 &&
-        follow->import->refusal.text[0] == '\0')
+        follow->import->uncopied.text[0] == '\0')
         cli_print(cli, "finished: the cluster has all writes from the source\n");
 }
 

@@ -15,10 +15,11 @@ static void import_add_library(
         return;
     struct bytes name = cli_functions_name(code);
     address_format(address, source);
-    cli_announce(import->cli,
+    error_set(&import->uncopied,
         "the source's primaries have different versions of the function library %.*s: the version "
         "on %s is not copied",
         BYTES_SHOWN(name, 80), address);
+    cli_announce(import->cli, "%s", import->uncopied.text);
 }
 
 /* The keys can still be copied. The import fails in the end if INFO shows that there are
@@ -38,7 +39,7 @@ static void import_note_unlisted(
         cli_announce(import->cli, "%s", error.text);
     import->functions_refused = true;
     if (has_libraries)
-        import->refusal = error;
+        import->uncopied = error;
 }
 
 static void import_read_libraries(struct import *import, const struct address *source)
@@ -64,6 +65,7 @@ static void import_read_libraries(struct import *import, const struct address *s
 void import_read_functions(struct import *import)
 {
     cli_functions_free(&import->functions);
+    import->uncopied.text[0] = '\0';
     if (import->match != NULL || import->old)
         return;
     size_t count = import->source_count, first = 0;
