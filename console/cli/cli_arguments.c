@@ -74,16 +74,21 @@ static int cli_arguments_check(
 
 int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_arguments *arguments)
 {
-    bool only_words = false;
+    bool only_words = false, has_separator = false;
     int at = 1;
     while (at < argc) {
         bool is_option =
             argv[at][0] == '-' && argv[at][1] != '\0' && !isdigit((unsigned char)argv[at][1]);
+        if (only_words && !has_separator && at == argc - 1 && !cli->options.dry_run &&
+            strcmp(argv[at], "--dry-run") == 0)
+            return cli_fail(cli, CLI_USAGE,
+                "--dry-run must come before the command that is to be run. To pass it on as an "
+                "argument, put -- before that command");
         if (only_words || !is_option) {
             only_words |= cli->command->verbatim;
             arguments->words[arguments->count++] = argv[at++];
         } else if (strcmp(argv[at], "--") == 0) {
-            only_words = true;
+            only_words = has_separator = true;
             at++;
         } else {
             int code = cli_arguments_take_option(cli, argc, argv, &at, arguments);
