@@ -277,7 +277,7 @@ static bool backup_choose(struct backup *backup)
         if (!backup_check_source(&backup->shards[i], deadline))
             return false;
         int source = model_find_id(model, &backup->shards[i].source);
-        if (source != MODEL_NOBODY && !guard_check_snapshot(model, source, &backup->error))
+        if (source != MODEL_NOBODY && !guard_check_backup(model, source, &backup->error))
             return false;
     }
     return backup->count > 0 || error_set(&backup->error, "no node in the cluster has slots");
