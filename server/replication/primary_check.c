@@ -214,17 +214,15 @@ static bool primary_check_identity(struct primary_link *link, struct error *erro
 }
 
 /* A stranger may be the primary with an empty disk, and is then replaced. But the primary may also
- * return elsewhere, or with its files. So only a replica that was in sync draws that conclusion,
- * unless replicas of any age may be elected. */
+ * be running elsewhere, or return with its files. So only a replica that was in sync draws that
+ * conclusion, whatever cluster-replica-validity-factor says. */
 bool primary_check_may_sync(
     struct primary_link *link, const struct lost_data_question *question, struct error *error)
 {
     if (primary_check_identity(link, error))
         return primary_check_data(link, question, error);
-    bool was_in_sync =
-        link->has_followed &&
-        (link->doubted_ms != 0 || clock_unix_ms() - question->current_ms < WATCH_GAP_MS);
-    if (was_in_sync || config_number(CONFIG_CLUSTER_REPLICA_VALIDITY_FACTOR) == 0)
+    if (link->has_followed &&
+        (link->doubted_ms != 0 || clock_unix_ms() - question->current_ms < WATCH_GAP_MS))
         primary_check_data(link, question, error);
     return false;
 }

@@ -163,7 +163,8 @@ Test(last_copy_replica, replica_does_not_synchronize_with_another_node_at_the_ad
 /* The primary may only have been started in the wrong directory. */
 Test(last_copy_replica, outdated_replica_does_not_replace_an_empty_node_at_the_address, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct cluster *cluster =
+        cluster_start(3, 1, "%sappendonly yes\ncluster-replica-validity-factor 0\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
