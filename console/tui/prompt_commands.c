@@ -265,6 +265,11 @@ static void prompt_run_dismiss(struct tui *tui, const struct bytes *arguments, s
     struct error error;
     if (tui->live == NULL)
         return;
+    if (past_is_shown(tui->past)) { /* there may be newer reports than those on the screen */
+        tui_show_message(
+            tui, MODEL_BAD, "nothing was dismissed: press Esc to return to the present first");
+        return;
+    }
     if (!read_only_permits(client_options(tui->client), &error)) {
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
         return;

@@ -41,6 +41,8 @@ Test(loss_reports, lost_keys_are_reported)
     kill(watch, SIGTERM);
     waitpid(watch, NULL, 0);
     terminal_wait(terminal, SHOW_MS, "was restarted without them");
+    press(terminal, "[ :", ":");
+    enter(terminal, "dismiss", "nothing was dismissed");
     quit(terminal);
     slotctl("%s --dry-run check --dismiss", options);
     cr_expect(slotctl_printed("would dismiss"), "%s", slotctl_output);
