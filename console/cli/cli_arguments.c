@@ -79,7 +79,7 @@ int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_argume
     while (at < argc) {
         bool is_option =
             argv[at][0] == '-' && argv[at][1] != '\0' && !isdigit((unsigned char)argv[at][1]);
-        if (only_words && !has_separator && at == argc - 1 && !cli->options.dry_run &&
+        if (only_words && !has_separator && !cli->options.dry_run &&
             strcmp(argv[at], "--dry-run") == 0)
             return cli_fail(cli, CLI_USAGE,
                 "--dry-run must come before the command that is to be run. To pass it on as an "

@@ -269,7 +269,8 @@ Test(console_batch, exec_follows_redirects)
     cr_expect_eq(slotctl("-p %d exec SUBSCRIBE news", port), 2);
     cr_expect_eq(slotctl("-p %d exec HELLO 3", port), 2, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec CLIENT REPLY OFF", port), 2, "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d exec ECHO --dry-run", port), 2, "it isn't meant as an argument");
+    cr_expect_eq(
+        slotctl("-p %d exec ECHO --dry-run --yes", port), 2, "it isn't meant as an argument");
     cr_expect_eq(slotctl("-p %d exec -- ECHO --dry-run", port), 0);
     cr_expect_eq(slotctl("-p %d exec ECHO --json", port), 0);
     cr_expect_str_eq(slotctl_output, "--json\n", "behind exec all words belong to the command");
