@@ -67,31 +67,29 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
                is_suspect ? "follow the advice of slotctl check" : "run slotctl check --dismiss");
 }
 
-static bool guard_saves_for_sync(const struct model_node *node)
-{
-    return !model_node_is_slotd(node) &&
-           strcmp(node->settings.values[SETTING_DISKLESS_SYNC], "yes") != 0;
-}
-
 bool guard_check_snapshot(const struct model *model, int index, struct error *error)
 {
-    return !guard_saves_for_sync(model->nodes[index]) || guard_check_save(model, index, error);
+    const struct model_node *node = model->nodes[index];
+    return model_node_is_slotd(node) ||
+           strcmp(node->settings.values[SETTING_DISKLESS_SYNC], "yes") == 0 ||
+           guard_check_save(model, index, error);
 }
 
-/* If all shards have started empty, there is none to compare with, so no loss is reported. */
+/* If slotctl has never seen the keys, and all shards have started empty, no loss is reported. */
 bool guard_check_backup(const struct model *model, int index, struct error *error)
 {
-    bool has_keys = false;
-    for (size_t i = 0; i < model->shard_count; i++)
-        has_keys |= model->shards[i].keys > 0;
-    if (has_keys || !guard_saves_for_sync(model->nodes[index]) ||
-        !recovery_may_have_unloaded_rdb(model->nodes[index]))
-        return guard_check_snapshot(model, index, error);
-    return error_set(error,
-        "the cluster has no keys, but the RDB file of %s may have some, because the node loaded "
-        "its append-only file instead. A backup would overwrite the RDB file. Copy it if it "
-        "exists, and then run SAVE on the node",
-        finding_node_name(model, index).text);
+    const struct model_node *node = model->nodes[index];
+    bool may_overwrite = !model_node_is_slotd(node) &&
+                         strcmp(node->settings.values[SETTING_DISKLESS_SYNC], "no") == 0 &&
+                         recovery_may_have_unloaded_rdb(node) &&
+                         (node->figures.keys == 0 || recovery_started_empty(node));
+    return guard_check_snapshot(model, index, error) &&
+           (!may_overwrite ||
+               error_set(error,
+                   "%s seems to have started without keys, and has loaded its append-only file "
+                   "instead of its RDB file, which may have some. A backup would overwrite the RDB "
+                   "file. Copy it if it exists, and then run SAVE on the node",
+                   finding_node_name(model, index).text));
 }
 
 /* --- deleting the keys of a node --- */

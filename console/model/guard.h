@@ -88,7 +88,8 @@ struct finding_text guard_name_protected_nodes(const struct model *model);
 bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
-/* The same for a backup, which is also refused if that file may have all the keys that exist. */
+/* The same for a backup, which is also refused if the node has started empty without loading that
+ * file. */
 bool guard_check_backup(const struct model *model, int node, struct error *error);
 
 /* Whether `other` is the replica's primary, or a sibling that is connected to it. */

@@ -257,7 +257,7 @@ static void the_newer_of_two_restarted_replicas_can_take_over(void)
 
 TEST_BOTH(lost_keys, the_newer_of_two_restarted_replicas_can_take_over, LONG_TEST)
 
-Test(lost_keys, a_backup_of_an_empty_cluster_overwrites_no_unloaded_file, CASE_TEST)
+Test(lost_keys, a_backup_overwrites_no_file_that_was_not_loaded, CASE_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct node *node = cluster_start(2, 0, "repl-diskless-sync no\n")->nodes[0];
@@ -267,6 +267,7 @@ Test(lost_keys, a_backup_of_an_empty_cluster_overwrites_no_unloaded_file, CASE_T
     node_add_config(node, "appendonly yes\n");
     node_restart(node);
     wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(node, "OK", "SET b new");
     cr_expect(slotctl("-p %d backup %s", node_port(node), scratch_path("backup")) == 1 &&
                   slotctl_printed("would overwrite the RDB file"),
         "%s", slotctl_output);
