@@ -105,6 +105,7 @@ void primary_link_set_state(uint64_t generation, enum replication_state state)
     if (primary_link_status_is_about(generation, true)) {
         if (state == REPLICATION_CONNECTED) {
             current.ever_connected = true;
+            current.has_refused_writes = false;
             current.down_since_ms = 0;
             current.failure[0] = '\0';
             current.last_io_ms = clock_unix_ms();
@@ -149,6 +150,7 @@ void primary_link_set_failure(uint64_t generation, const char *text, bool gives_
     if (primary_link_status_is_about(generation, true)) {
         snprintf(current.failure, sizeof(current.failure), "%s", text);
         given_up = gives_up;
+        current.has_refused_writes |= gives_up;
     }
     pthread_mutex_unlock(&mutex);
 }

@@ -771,6 +771,24 @@ Test(last_copy_replica, outdated_replica_does_not_replace_a_primary_that_is_load
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
 }
 
+/* Redis would return with all keys, and delete them without a copy. */
+Test(last_copy_replica, replica_that_has_given_up_is_not_elected, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_stop(primary);
+    node_set_program(primary, node_find_peer("redis"));
+    node_restart(primary);
+    cluster_form(cluster, CLUSTER_BY_COMMANDS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "1", "VADD {b}vectors VALUES 2 1 2 element");
+    wait_until(20000, node_log_has(replica, "Replication has stopped"));
+    node_kill(primary);
+    wait_until(20000, node_log_has(replica, "for longer than allowed"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(20000, node_has_role(replica, "master"));
+}
+
 Test(last_copy_replica, replica_that_has_given_up_tries_again_and_replaces_an_empty_primary,
     VARIANT_TEST)
 {
