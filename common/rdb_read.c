@@ -472,8 +472,11 @@ static bool rdb_reader_check_end(const struct rdb_reader *reader, struct error *
     if (!reader->options.is_whole || reader->options.size == RDB_SIZE_UNKNOWN || left == 0 ||
         left == EOF_MARK_LEN)
         return true;
-    error_set(error, "the RDB data seems to end here, but %llu more bytes follow",
-        (unsigned long long)left);
+    error_set(error,
+        "the RDB data seems to end here, but %llu more bytes follow, and no checksum shows whether "
+        "it is complete. If these bytes are only padding, copy the file, and then remove them with "
+        "truncate -s %llu",
+        (unsigned long long)left, (unsigned long long)reader->offset);
     return rdb_reader_fail_at(reader->offset, error);
 }
 
