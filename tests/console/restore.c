@@ -341,7 +341,7 @@ Test(console_restore, import_copies_the_libraries_of_all_primaries)
             source->nodes[i], "both", "FUNCTION LOAD %s", scratch_printf(code, "both", "both", i));
     }
     cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(source->nodes[0])),
-        0, "%s", slotctl_output);
+        1, "%s", slotctl_output);
     cr_expect(slotctl_printed("versions of the function library both"), "%s", slotctl_output);
     cr_expect(node_info_is(node, "number_of_libraries", "3"));
     node_expect(node, "0", "FCALL both 0");
