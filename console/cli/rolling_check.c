@@ -176,9 +176,13 @@ int rolling_check_others(struct cli *cli, const struct cli_node *node)
     struct cli_node asked = { .id = node->id, .address = node->address };
     struct bytes clients;
     struct error error;
-    bool is_in_use =
-        cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
-        !(changes_check_failover(clients, &error) && rolling_check_moves(clients, &error));
+    int index = model_find_id(cli->model, &node->id);
+    struct address announced =
+        index != MODEL_NOBODY ? model_node_peer_address(cli->model->nodes[index]) : node->address;
+    bool is_in_use = cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
+                     !(changes_check_failover(clients, &error) &&
+                         changes_check_others(clients, &announced, &error) &&
+                         rolling_check_moves(clients, &error));
     freeReplyObject(asked.reply);
     return is_in_use ? cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
                            error.text)

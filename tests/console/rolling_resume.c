@@ -89,6 +89,11 @@ Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same
         1, "%s", slotctl_output);
     cr_assert(slotctl_printed("is changing this node"), "%s", slotctl_output);
 
+    cr_expect_eq(
+        slotctl("%s rolling --at %d %s %s rolling --at %d true", yes, port, elsewhere, yes, port),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is changing this node"), "%s", slotctl_output);
+
     node_expect(cluster->nodes[1], "OK", "CLIENT SETNAME slotctl-failover");
     cr_expect_eq(slotctl("%s rolling --at %d true", yes, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("is promoting this node"), "%s", slotctl_output);
