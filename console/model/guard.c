@@ -86,9 +86,10 @@ bool guard_check_backup(const struct model *model, int index, struct error *erro
     return guard_check_snapshot(model, index, error) &&
            (!may_overwrite ||
                error_set(error,
-                   "%s seems to have started without keys, and has loaded its append-only file "
-                   "instead of its RDB file, which may have some. A backup would overwrite the RDB "
-                   "file. Copy it if it exists, and then run SAVE on the node",
+                   "%s seems to have started empty with an append-only file, so its RDB file, if "
+                   "it has one, may be the only copy of older keys. A backup would overwrite the "
+                   "RDB file. Either set repl-diskless-sync yes, or copy the RDB files of all "
+                   "nodes and then run slotctl call SAVE once",
                    finding_node_name(model, index).text));
 }
 
