@@ -393,6 +393,8 @@ static void primary_link_log_failure(
     const struct primary_target *target = &link->target;
     if (role_generation() != target->generation)
         return;
+    if (end != END_RETRY)
+        primary_link_note_refusal(link->target.generation);
     primary_link_set_failure(link->target.generation, error->text, end == END_GIVEN_UP);
     bool known = strcmp(link->logged, error->text) == 0;
     snprintf(link->logged, sizeof(link->logged), "%s", error->text);

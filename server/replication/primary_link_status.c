@@ -144,13 +144,20 @@ void primary_link_set_info_refused(uint64_t generation, bool refused)
     pthread_mutex_unlock(&mutex);
 }
 
+void primary_link_note_refusal(uint64_t generation)
+{
+    pthread_mutex_lock(&mutex);
+    if (primary_link_status_is_about(generation, true))
+        current.has_refused_writes = true;
+    pthread_mutex_unlock(&mutex);
+}
+
 void primary_link_set_failure(uint64_t generation, const char *text, bool gives_up)
 {
     pthread_mutex_lock(&mutex);
     if (primary_link_status_is_about(generation, true)) {
         snprintf(current.failure, sizeof(current.failure), "%s", text);
         given_up = gives_up;
-        current.has_refused_writes |= gives_up;
     }
     pthread_mutex_unlock(&mutex);
 }

@@ -17,7 +17,8 @@ struct primary_link_status {
     int64_t last_io_ms;    /* Unix time of the last byte from the primary; 0: none */
     int64_t down_since_ms; /* Unix time; 0: it is up, or never was */
     bool ever_connected;
-    bool has_refused_writes; /* it gave up its last stream, although the primary continued */
+    bool
+        has_refused_writes; /* a command or snapshot couldn't be applied since the last stream began */
     enum primary_link_succession succession;
     uint64_t write_epoch; /* see struct cluster_replication */
     bool lost_data;       /* the primary has come back without data that this replica has */
@@ -58,6 +59,7 @@ void primary_link_set_lost_data(uint64_t generation, bool lost);
 void primary_link_set_history(
     uint64_t generation, enum primary_link_succession succession, uint64_t write_epoch);
 void primary_link_set_info_refused(uint64_t generation, bool refused);
+void primary_link_note_refusal(uint64_t generation); /* see has_refused_writes */
 void primary_link_set_failure(uint64_t generation, const char *text, bool given_up);
 void primary_link_count_bytes(size_t received);
 void primary_link_set_behind(bool behind);
