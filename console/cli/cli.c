@@ -8,6 +8,7 @@
 #include "console/client/node.h"
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
+#include "console/model/changes.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,7 +68,11 @@ static int cli_run_command(struct cli *cli, const struct cli_arguments *argument
         !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
     int code = cli_connect(cli);
-    return code == CLI_DONE ? cli->command->run(cli, arguments) : code;
+    if (code == CLI_DONE)
+        code = cli->command->run(cli, arguments);
+    if (cli->model != NULL) /* a batch file may continue for long */
+        changes_announce(cli->model, NULL, 0);
+    return code;
 }
 
 const struct cli_field cli_common_fields[] = {
