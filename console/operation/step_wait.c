@@ -165,9 +165,9 @@ static void step_wait_decide(struct operation *operation)
             operation, operation->plan.steps[0].peer, "is still seen as a primary by some nodes");
     if (operation->reverted > 1) { /* its first answer may be older than the failover */
         step_failover_fail(operation,
-            "it was briefly the primary, and is now a replica again. This happens if it "
-            "has crashed, and on Redis if a node takes over twice within four node "
-            "timeouts: run slotctl check, and then try again");
+            "it was briefly the primary, and the writes that it accepted may be lost. This happens "
+            "if it has crashed, and on Redis if a node takes over twice within four node timeouts: "
+            "wait that long, and run slotctl check before you try again");
     } else if (operation->agreed) {
         size_t count = 0;
         for (size_t i = 0; i < operation->plan.node_count; i++)
