@@ -440,7 +440,14 @@ static void step_failover_on_movers(
     struct bytes clients;
     struct other other;
     bool is_listed = error == NULL && reply_text(reply, &clients);
+    unsigned failovers = 0; /* including this one */
     while (is_listed && step_others_next(&clients, &other)) {
+        failovers += step_others_hands_over(&other);
+        if (failovers > 1) {
+            step_failover_fail(operation, "another slotctl is running a failover of the same "
+                                          "primary: try again when that has ended");
+            return;
+        }
         if (step_others_is_foreign_move(&other)) {
             step_failover_fail(operation,
                 "another slotctl is moving slots from or to the primary, and Redis and Valkey can "

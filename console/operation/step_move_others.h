@@ -10,7 +10,8 @@ void step_move_others_note(struct plan *plan, const struct plan_step *step, stru
 
 /* The name of a connection to a primary during its failover, unless all nodes run slotd. If an end
  * of a move fails over, Redis and Valkey can lose keys, refuse commands, or crash. So a failover
- * and a move each name a connection first, and then look for the other's. */
+ * and a move each name a connection first, and then look for the other's. So do two failovers,
+ * because both replicas could win. */
 #define STEP_OTHERS_HANDS_OVER "slotctl-hands-over"
 /* The same for a node that is about to be reset, and a move to that node. */
 #define STEP_OTHERS_RESETS "slotctl-resets"

@@ -152,6 +152,9 @@ Test(console_at_once, a_failover_of_redis_and_a_move_exclude_each_other, CASE_TE
                   slotctl_printed("another slotctl is moving slots"),
         "%s", slotctl_output);
     node_expect(source, "OK", "CLIENT SETNAME slotctl-hands-over");
+    cr_expect(slotctl("-p %d --yes failover %d", port, node_port(source)) == 1 &&
+                  slotctl_printed("a failover of the same primary"),
+        "%s", slotctl_output);
     pid_t move =
         slotctl_start(output, scratch_printf("-p %d --yes reshard --to %d --range 0", port, port));
     wait_until(20000,
@@ -164,7 +167,7 @@ Test(console_at_once, a_failover_of_redis_and_a_move_exclude_each_other, CASE_TE
     cr_expect(strstr(file_read(output, NULL), "has become a replica since"), "%s",
         file_read(output, NULL));
     slotctl_wait_clean(cluster);
-    cr_expect_eq(slotctl("-p %d --yes resume 2", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 3", port), 0, "%s", slotctl_output);
 }
 
 /* An add that is still running would introduce the node again. */
