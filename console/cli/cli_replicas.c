@@ -124,7 +124,7 @@ static void cli_replicas_await_all(struct cli *cli)
     }
 }
 
-bool cli_replicas_check(struct cli *cli, struct error *error)
+static bool cli_replicas_check(struct cli *cli, struct error *error)
 {
     cli_replicas_await_all(cli);
     struct node_id *ids = memory_alloc_zeroed(cli->model->node_count + 1, sizeof *ids);
@@ -145,4 +145,12 @@ bool cli_replicas_check(struct cli *cli, struct error *error)
     }
     free(ids);
     return complete;
+}
+
+int cli_replicas_report(struct cli *cli)
+{
+    struct error error;
+    bool is_complete = cli_replicas_check(cli, &error);
+    cli->error[0] = '\0';
+    return is_complete ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }

@@ -25,7 +25,8 @@ bool cli_replicas_await(struct cli *cli, const struct address *replica,
 /* Before keys are written: warns of replicas that may read less than their primary does. */
 void cli_replicas_announce(struct cli *cli);
 /* Afterwards: waits briefly for one replica of each primary, and warns if none catches up. Returns
- * false if a replica has skipped keys. */
-bool cli_replicas_check(struct cli *cli, struct error *error);
+ * the exit code: it fails if a replica has skipped keys. Any earlier error is discarded, so
+ * cli_add_problem can follow. */
+int cli_replicas_report(struct cli *cli);
 
 #endif

@@ -386,14 +386,9 @@ static int import_report_problems(
     struct import *import, const struct cli_keys *total, const struct error *evictions)
 {
     struct cli *cli = import->cli;
-    struct error text;
-    bool has_skipped = !cli_replicas_check(cli, &text);
-    int code = CLI_DONE;
-    cli->error[0] = '\0';
-    if (has_skipped)
-        code = cli_add_problem(cli, "%s", text.text);
+    int code = cli_replicas_report(cli);
     if (import->strays > 0) {
-        text = import_describe_strays(import,
+        struct error text = import_describe_strays(import,
             import->follow ? ", and import again with --follow --replace before you switch over"
                            : ", and then import again");
         code = cli_add_problem(cli, "%s", text.text);

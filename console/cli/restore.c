@@ -282,12 +282,7 @@ static int restore_report_problems(struct restore *restore, const struct cli_key
 {
     struct cli *cli = restore->cli;
     struct format count, bytes;
-    struct error skipped;
-    bool has_skipped = !cli_replicas_check(cli, &skipped);
-    int code = CLI_DONE;
-    cli->error[0] = '\0';
-    if (has_skipped)
-        code = cli_add_problem(cli, "%s", skipped.text);
+    int code = cli_replicas_report(cli);
     if (restore->refusal.text[0] != '\0')
         code = cli_add_problem(cli, "%s", restore->refusal.text);
     if (restore->left_out)
