@@ -70,7 +70,7 @@ static int cli_run_command(struct cli *cli, const struct cli_arguments *argument
     int code = cli_connect(cli);
     if (code == CLI_DONE)
         code = cli->command->run(cli, arguments);
-    if (cli->model != NULL) /* a batch file may continue for long */
+    if (cli->model != NULL) /* or later lines of a batch file would keep the announcement */
         changes_announce(cli->model, NULL, 0);
     return code;
 }

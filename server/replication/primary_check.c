@@ -208,14 +208,14 @@ static bool primary_check_identity(struct primary_link *link, struct error *erro
         return false;
     return strcmp(line, expected->text) == 0 ||
            error_set(error,
-               "the server at this address is not node %s, so this replica keeps its data. If that "
-               "node is lost, slotctl check shows how to recover its shard",
+               "the server at this address is not node %s, so this replica keeps its data. If the "
+               "primary is gone, run slotctl check to see how to recover the shard",
                expected->text);
 }
 
-/* A stranger may be the primary with an empty disk, and is then replaced. But the primary may also
- * be running elsewhere, or return with its files. So only a replica that was in sync draws that
- * conclusion, whatever cluster-replica-validity-factor says. */
+/* A node with another ID may be the primary after the loss of its disk. But the primary may also be
+ * running elsewhere, or return with its files. So only a replica that was in sync until recently
+ * tries to take over, whatever cluster-replica-validity-factor says. */
 bool primary_check_may_sync(
     struct primary_link *link, const struct lost_data_question *question, struct error *error)
 {

@@ -45,8 +45,8 @@ int64_t primary_check_current_ms(const struct primary_link *link);
  * during the wait. Returns whether the wait continues. */
 bool primary_check_hold_back_without_info(struct primary_link *link, struct error *error);
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
- * does it. So it keeps its data for as long as that may take, and does not synchronize. Nor does it
- * with another node at the primary's address. */
+ * does it. So it keeps its data for as long as that may take, and does not synchronize. It never
+ * synchronizes with another node at the primary's address. */
 bool primary_check_may_sync(
     struct primary_link *link, const struct lost_data_question *question, struct error *error);
 /* `history` and `loaded` are filled in, and must live as long as the result. */

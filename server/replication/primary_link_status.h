@@ -17,8 +17,8 @@ struct primary_link_status {
     int64_t last_io_ms;    /* Unix time of the last byte from the primary; 0: none */
     int64_t down_since_ms; /* Unix time; 0: it is up, or never was */
     bool ever_connected;
-    bool
-        has_refused_writes; /* a command or snapshot couldn't be applied since the last stream began */
+    /* Since it last connected, this replica has failed to apply a command or a snapshot. */
+    bool has_refused_writes;
     enum primary_link_succession succession;
     uint64_t write_epoch; /* see struct cluster_replication */
     bool lost_data;       /* the primary has come back without data that this replica has */

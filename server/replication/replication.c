@@ -73,8 +73,8 @@ struct replication_status replication_status(void)
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
     /* Until a node without keys has been connected to this primary, it can't know that the shard is
-     * empty, too. Its files may be from before the first write. If the primary has lost data, this
-     * node has its function libraries. */
+     * empty, too. Its files may be from before the first write. The exception is a replica with
+     * function libraries that the primary has lost. */
     bool is_empty_newcomer = (link.succession != PRIMARY_LINK_SAME || !link.ever_connected) &&
                              data_set_count_keys() == 0 && !link.lost_data;
     status.has_data =
