@@ -266,6 +266,13 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node)
            strverscmp(node->figures.version, "redis 7.2.2") < 0;
 }
 
+bool model_node_reuses_votes(const struct model_node *node)
+{
+    const char *version = node->figures.version;
+    return strncmp(version, "redis ", 6) == 0 ||
+           (strncmp(version, "valkey ", 7) == 0 && strverscmp(version, "valkey 8.1") < 0);
+}
+
 bool model_node_is_migrating(const struct model_node *node)
 {
     return node->contact == MODEL_ANSWERED &&

@@ -463,6 +463,9 @@ bool model_node_lacks_json(const struct model_node *node, const struct model_nod
 /* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
  * these versions accept any node's claim to it, even after they have taken over the slot. */
 bool model_node_keeps_unclaimed_slots(const struct model_node *node);
+/* Whether it is Redis, or Valkey before 8.1. These start at most one election in four node
+ * timeouts, even for a manual failover, and use its votes again during the first two. */
+bool model_node_reuses_votes(const struct model_node *node);
 /* Whether it is Redis after 8.0. In 8.6, the keys of slots that a node neither owns nor imports are
  * counted by INFO and DBSIZE, but no command lists them, and a restart deletes them. */
 bool model_node_may_hide_keys(const struct model_node *node);

@@ -140,6 +140,19 @@ static void step_failover_on_pinged(
         step_failover_order(operation);
 }
 
+static void step_failover_fail_in_election(struct operation *operation, int node)
+{
+    char why[300];
+    const struct model_node *replica = step_node_in_model(operation, node);
+    snprintf(why, sizeof why,
+        "the majority of primaries didn't vote for it, or the primary refused or didn't answer in "
+        "time; see their logs%s",
+        replica != NULL && model_node_reuses_votes(replica)
+            ? ". This server also starts no election within four node timeouts of its previous one"
+            : "");
+    step_failover_fail(operation, why);
+}
+
 static void step_failover_on_role(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -162,8 +175,7 @@ static void step_failover_on_role(
     } else if (waited >= LIMIT_MS && error != NULL) {
         step_failover_fail_undecided(operation, error);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail(operation, "the majority of primaries didn't vote for it, or the "
-                                      "primary refused or didn't answer in time; see their logs");
+        step_failover_fail_in_election(operation, node);
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -245,29 +257,37 @@ static void step_failover_wait_for_slots(struct operation *operation)
     }
 }
 
-/* Reads which slots the primary has in this answer to CLUSTER NODES, and whether the node that has
- * answered can reach it. */
-static bool step_failover_read_slots(const struct operation *operation, const redisReply *reply,
-    struct slot_set *slots, bool *reachable)
+/* What a node's answer to CLUSTER NODES says. */
+struct step_failover_view {
+    struct slot_set slots; /* of the primary */
+    bool reaches_primary;
+    bool reaches_majority; /* of the primaries with slots */
+};
+
+static bool step_failover_reaches(const struct model_view_node *node)
+{
+    return node->connected && !(node->flags & (NODE_PFAIL | NODE_FAIL));
+}
+
+static bool step_failover_read_view(
+    const struct operation *operation, const redisReply *reply, struct step_failover_view *out)
 {
     const struct node_id *primary = &operation->plan.nodes[step_current(operation)->peer].id;
     struct bytes text;
     struct model_view view;
     struct error error;
-    *slots = (struct slot_set){ { 0 } };
+    int balance = 0;
     if (!reply_text(reply, &text) || !model_view_parse(text, &view, &error))
         return false;
     const struct model_view_line *line = model_view_find(&view, primary, 0);
-    *slots = model_view_slots(&view, primary);
-    *reachable =
-        line != NULL && line->node->connected && !(line->node->flags & (NODE_PFAIL | NODE_FAIL));
+    for (size_t i = 0; i < view.line_count; i++)
+        if (view.lines[i].node->range_count > 0)
+            balance += step_failover_reaches(view.lines[i].node) ? 1 : -1;
+    out->slots = model_view_slots(&view, primary);
+    out->reaches_primary = line != NULL && step_failover_reaches(line->node);
+    out->reaches_majority = balance > 0;
     model_view_free(&view);
     return true;
-}
-
-static void step_failover_on_queued(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
 }
 
 static void step_failover_on_restored(
@@ -316,27 +336,41 @@ static void step_failover_refresh_claims(struct operation *operation, unsigned n
     operation->waiting = 1;
     for (int i = 0; i < COMMANDS; i++)
         step_ask(operation, step_current(operation)->node, 1, operation->options.request_ms,
-            i + 1 < COMMANDS ? step_failover_on_queued : step_failover_on_refreshed,
+            i + 1 < COMMANDS ? step_ignore_reply : step_failover_on_refreshed,
             (void *)(uintptr_t)number, commands[i].argv, commands[i].argc);
+}
+
+/* If a node has won an election within the last two node timeouts, some servers count those votes
+ * again, and it takes over with the config epoch of that election. The old primary has a newer one,
+ * so it gets the slots back, and the writes in between are lost. A new epoch prevents that; a
+ * regular election replaces it. Nobody checks a claim that is made without votes, so the replica
+ * must know exactly which slots its primary has, and must not be in a minority partition. */
+static void step_failover_renew_epoch(struct operation *operation, int node)
+{
+    step_ask_words(operation, node, step_ignore_reply, NULL, "CLUSTER", "BUMPEPOCH", NULL);
 }
 
 static void step_failover_on_known_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct slot_set known;
-    bool reachable;
-    if (!step_failover_read_slots(operation, reply, &known, &reachable)) {
+    struct step_failover_view view;
+    const struct model_node *replica = step_node_in_model(operation, node);
+    if (!step_failover_read_view(operation, reply, &view)) {
         step_failover_fail(operation, error != NULL ? error : "unexpected reply");
         return;
     }
-    slot_set_subtract(&operation->missing, &known);
+    bool agrees = slot_set_is_subset(&view.slots, &operation->missing);
+    slot_set_subtract(&operation->missing, &view.slots);
     if (!slot_set_is_empty(&operation->missing)) {
         step_failover_wait_for_slots(operation);
         return;
     }
+    if (agrees && view.reaches_primary && view.reaches_majority && replica != NULL &&
+        model_node_reuses_votes(replica))
+        step_failover_renew_epoch(operation, node);
     unsigned first = 0, last;
-    if (reachable && operation->plan.nodes[node].keeps_unclaimed_slots &&
-        slot_set_next_range(&known, &first, &last))
+    if (view.reaches_primary && operation->plan.nodes[node].keeps_unclaimed_slots &&
+        slot_set_next_range(&view.slots, &first, &last))
         step_failover_refresh_claims(operation, first);
     else
         step_failover_begin(operation);
@@ -360,15 +394,17 @@ static void step_failover_ask(struct operation *operation, int node, step_on_rep
 static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    bool reachable;
+    struct step_failover_view view;
     const struct model_node *primary = step_node_in_model(operation, node);
     operation->checks_for_script =
         reply != NULL && (primary == NULL || !model_node_is_slotd(primary));
-    if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
+    if (step_failover_read_view(operation, reply, &view)) {
+        operation->missing = view.slots;
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,
             "CLUSTER", "NODES", NULL);
-    else if (!step_failover_stop_for_script(operation, error))
+    } else if (!step_failover_stop_for_script(operation, error)) {
         step_failover_begin(operation);
+    }
 }
 
 static void step_failover_ask_slots(struct operation *operation)

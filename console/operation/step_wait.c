@@ -166,8 +166,8 @@ static void step_wait_decide(struct operation *operation)
     if (operation->reverted > 1) { /* its first answer may be older than the failover */
         step_failover_fail(operation,
             "it was briefly the primary, and the writes that it accepted may be lost. This happens "
-            "if it has crashed, and on Redis if a node takes over twice within four node timeouts: "
-            "wait that long, and run slotctl check before you try again");
+            "if it has crashed, and can happen on Redis if a node takes over twice in quick "
+            "succession: wait four node timeouts, and run slotctl check before you try again");
     } else if (operation->agreed) {
         size_t count = 0;
         for (size_t i = 0; i < operation->plan.node_count; i++)

@@ -769,6 +769,22 @@ Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allo
     cr_expect_null(strstr(node_text(replica, "INFO commandstats"), "cluster|delslots:calls=1"));
 }
 
+/* The third failover reuses the votes of the first. */
+Test(console_takeover, redis_node_stays_primary_after_its_second_failover, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    for (int i = 0; i < 3; i++) {
+        struct node *next = i % 2 == 0 ? replica : primary, *old = i % 2 == 0 ? primary : replica;
+        wait_until(20000, node_in_sync(next, old));
+        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(old), node_port(next)), 0, "%s",
+            slotctl_output);
+        wait_until(20000, node_has_role(old, "slave") && node_has_role(next, "master"));
+    }
+}
+
 /* Makes nodes.conf unwritable, even for root, or repairs that. */
 static void break_disk(struct node *node, bool breaks)
 {
