@@ -95,6 +95,7 @@ static const char *const info_texts[] = {
     "master_link_status",
     "master_link_failure",
     "master_info_refused",
+    "master_writes_refused",
     "master_sync_in_progress",
     "master_sync_total_bytes",
     "busy_script",
@@ -321,6 +322,7 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     if (processed > 1) /* Valkey reports 1 after CLUSTER REPLICATE, although it has its old data */
         figures->offset = processed;
     figures->info_refused = reply_field_number(info, "master_info_refused", 0) != 0;
+    figures->writes_refused = reply_field_number(info, "master_writes_refused", 0) != 0;
     figures->has_no_offset = processed == 1;
     struct bytes value;
     figures->replica = reply_field(info, "role", &value) && bytes_is(value, "slave");

@@ -147,6 +147,7 @@ struct model_figures {
     bool has_rejected;      /* since its start, a command from its primary has failed */
     int64_t link_down_for;  /* seconds; -1: it is up */
     bool info_refused;      /* a slotd replica may not run INFO on its primary */
+    bool writes_refused;    /* a slotd replica couldn't apply a command or a snapshot */
     bool has_no_offset;     /* a replica of Redis or Valkey that needs a full sync */
     int64_t link_idle;      /* seconds since the primary last sent something */
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */

@@ -130,12 +130,13 @@ static int64_t takeover_node_timeout(const struct model *model)
     return longest > 0 ? longest : NODE_TIMEOUT_MS;
 }
 
-/* A replica that hasn't been connected since its start counts as too old for an election, unless
- * that check is disabled. */
+/* A replica that hasn't been connected since its start, or has refused writes since, counts as too
+ * old for an election, unless that check is disabled. */
 bool takeover_may_stand(const struct model_node *replica)
 {
-    bool was_connected =
-        replica->figures_at == 0 || replica->figures.link_up || replica->figures.link_down_for >= 0;
+    const struct model_figures *figures = &replica->figures;
+    bool was_connected = replica->figures_at == 0 || figures->link_up ||
+                         (figures->link_down_for >= 0 && !figures->writes_refused);
     return !model_node_is_lost(replica) && !replica->no_failover &&
            (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
 }

@@ -85,6 +85,8 @@ static void replication_info_add_link(struct buffer *out, const struct primary_t
             link.ever_connected ? replication_info_seconds_since(link.down_since_ms) : -1LL);
     if (!up && link.failure[0])
         buffer_printf(out, "master_link_failure:%s\r\n", link.failure);
+    if (link.has_refused_writes && !link.lost_data)
+        buffer_append_text(out, "master_writes_refused:1\r\n");
     if (link.info_refused)
         buffer_append_text(out, "master_info_refused:1\r\n");
     buffer_printf(out, "slave_priority:%lld\r\nslave_read_only:%d\r\nreplica_announced:%d\r\n",

@@ -785,6 +785,7 @@ Test(last_copy_replica, replica_that_has_given_up_is_not_elected, LONG_TEST)
     wait_until(20000, node_log_has(replica, "Replication has stopped"));
     node_kill(primary);
     wait_until(20000, node_log_has(replica, "for longer than allowed"));
+    cr_expect_eq(node_info_number(replica, "master_writes_refused"), 1);
     node_expect(replica, "OK", "CLUSTER FAILOVER FORCE");
     wait_until(20000, node_has_role(replica, "master"));
 }

@@ -118,6 +118,19 @@ Test(console_recovery_order, no_election_is_stopped_for_a_sibling_that_cannot_be
     cr_expect(strstr(advice, "may be elected") && !strstr(advice, "no-failover"), "%s", advice);
 }
 
+Test(console_recovery_order, a_replica_that_has_refused_writes_is_not_expected_to_be_elected)
+{
+    fake_cluster_silence(model, 7004);
+    for (int refuses = 0; refuses < 2; refuses++) {
+        outage_set_replica(model, OLD,
+            scratch_printf(
+                "master_link_down_since_seconds:20\r\nmaster_writes_refused:%d", refuses));
+        fake_cluster_silence(model, 7001);
+        const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+        cr_expect_eq(strstr(advice, "may be elected") == NULL, refuses, "%s", advice);
+    }
+}
+
 /* SAVE would overwrite the file that a failed synchronization has left. */
 Test(console_recovery_order, the_file_of_an_empty_replica_is_copied_but_not_overwritten)
 {
