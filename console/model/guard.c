@@ -75,14 +75,11 @@ bool guard_check_snapshot(const struct model *model, int index, struct error *er
            guard_check_save(model, index, error);
 }
 
-/* If slotctl has never seen the keys, and all shards have started empty, no loss is reported. A
- * user who has dismissed a loss since the start has been told to copy the files. */
+/* If slotctl has never seen the keys, and all shards have started empty, no loss is reported. */
 bool guard_check_backup(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
-    bool is_dismissed =
-        model->log.dismissed > model->merged_wall - (node->figures.uptime + 1) * 1000;
-    bool may_overwrite = !is_dismissed && !model_node_is_slotd(node) &&
+    bool may_overwrite = !model_node_is_slotd(node) &&
                          strcmp(node->settings.values[SETTING_DISKLESS_SYNC], "no") == 0 &&
                          recovery_may_have_unloaded_rdb(node) &&
                          (node->figures.keys == 0 || recovery_started_empty(node));

@@ -687,6 +687,7 @@ Test(loss_reports, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dismisse
             "%s: %s", commands[i], slotctl_output);
     cr_expect_eq(file_size(node_path(node, "dump.rdb")), size);
     slotctl("-p %d check --dismiss", port);
+    cr_expect_eq(slotctl("-p %d --yes call SAVE", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
 }
 

@@ -268,6 +268,7 @@ Test(lost_keys, a_backup_overwrites_no_file_that_was_not_loaded, CASE_TEST)
     node_restart(node);
     wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     node_expect(node, "OK", "SET b new");
+    slotctl("-p %d check --dismiss", node_port(node)); /* no loss is reported */
     cr_expect(slotctl("-p %d backup %s", node_port(node), scratch_path("backup")) == 1 &&
                   slotctl_printed("would overwrite the RDB file"),
         "%s", slotctl_output);
