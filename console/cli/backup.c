@@ -22,6 +22,7 @@
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
+#include "console/model/lost_keys.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
@@ -347,6 +348,9 @@ static void backup_print_plan(const struct backup *backup)
     for (unsigned i = 0; i < backup->cli->model->log.loss_count; i++)
         cli_announce(backup->cli, "warning: %s. Keep your earlier backups",
             backup->cli->model->log.losses[i].text);
+    if (lost_keys_are_in_doubt(backup->cli->model))
+        cli_announce(backup->cli, "warning: a primary is missing keys after a restart or failover. "
+                                  "Keep your earlier backups, and see slotctl check");
     cli_set(backup->cli, "shards", shards);
     cli_set(backup->cli, "missing_slots", json_integer(slot_set_count(&backup->missing)));
     if (!slot_set_is_empty(&backup->missing))
@@ -784,6 +788,8 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_USAGE, "%s", backup.error.text);
     if (cli_model_with_losses(cli) == NULL)
         return CLI_NO_CONNECTION;
+    if (lost_keys_are_in_doubt(cli->model)) /* an earlier line of a batch file has seen the keys */
+        cli_remember_losses(cli);
     int code = CLI_DONE;
     backup.replicas = json_object();
     if (backup_choose(&backup)) {

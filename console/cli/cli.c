@@ -9,6 +9,7 @@
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
 #include "console/model/changes.h"
+#include "console/model/poll.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,11 +68,15 @@ static int cli_run_command(struct cli *cli, const struct cli_arguments *argument
     if (!cli->command->reads && !cli->options.dry_run &&
         !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
+    int64_t started = client_now();
     int code = cli_connect(cli);
     if (code == CLI_DONE)
         code = cli->command->run(cli, arguments);
-    if (cli->model != NULL) /* or later lines of a batch file would keep the announcement */
+    if (cli->in_file && cli->model != NULL && cli->model->changing_since >= started) {
+        /* A poll withdraws the announcement. The next line of a pipe may come much later. */
         changes_announce(cli->model, NULL, 0);
+        model_poll_refresh(cli->model, &error);
+    }
     return code;
 }
 

@@ -338,6 +338,59 @@ static const char *write_script(const char *text)
     return path;
 }
 
+static pid_t batch_pid;
+
+/* Starts a batch that reads its lines from the returned pipe, and writes to batch.out. */
+static FILE *start_batch(int port)
+{
+    const char *path = scratch_path("lines");
+    cr_assert_eq(mkfifo(path, 0600), 0);
+    batch_pid = slotctl_start(
+        scratch_path("batch.out"), scratch_printf("-p %d --yes batch %s", port, path));
+    FILE *lines = fopen(path, "we");
+    cr_assert_not_null(lines);
+    setlinebuf(lines);
+    return lines;
+}
+
+static bool batch_has_printed(const char *part)
+{
+    return strstr(file_read(scratch_path("batch.out"), NULL), part) != NULL;
+}
+
+static void end_batch(FILE *lines)
+{
+    fclose(lines);
+    waitpid(batch_pid, NULL, 0);
+}
+
+Test(console_batch, an_idle_batch_announces_no_change, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    wait_until(20000, node_in_sync(replica, primary));
+    FILE *lines = start_batch(node_port(primary));
+    fprintf(lines, "failover %d\n", node_port(replica));
+    wait_until(20000, batch_has_printed("nodes agree after"));
+    wait_until(20000, strstr(node_text(primary, "CLIENT LIST"), "slotctl-changes") == NULL);
+    end_batch(lines);
+}
+
+Test(console_batch, backup_warns_of_a_loss_since_an_earlier_line, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
+    cluster_fill(cluster, "k", 2000);
+    FILE *lines = start_batch(node_port(cluster->nodes[0]));
+    fprintf(lines, "backup %s\n", scratch_path("first"));
+    wait_until(20000, file_exists(scratch_path("first/backup.json")));
+    node_kill(cluster->nodes[1]);
+    node_restart(cluster->nodes[1]);
+    cluster_wait_ok(cluster, 20000);
+    fprintf(lines, "backup %s\n", scratch_path("second"));
+    end_batch(lines);
+    cr_expect(batch_has_printed("Keep your earlier backups"));
+}
+
 Test(console_batch, batch_files)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
