@@ -75,7 +75,9 @@ bool guard_check_hand_over(const struct model *model, int replica, int primary, 
     struct format keys;
     int holder = recovery_find_last_copy(model, primary);
     if (model->nodes[primary]->slot_count == 0)
-        return error_set(error, "%s has no slots, so no replica can be elected in its place",
+        return error_set(error,
+            "%s has no slots, so no replica can be elected in its place. If its shard has just "
+            "failed over, try again",
             finding_node_name(model, primary).text);
     if (model->nodes[primary]->contact == MODEL_SCRIPT_RUNS)
         return error_set(error,
