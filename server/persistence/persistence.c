@@ -488,7 +488,9 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     /* Without a backlog the offset does not advance, and identifies no state of the data. */
     preamble->repl_id = journal_backlog(journal).active ? history.id : NULL;
     preamble->repl_offset = journal_offset(journal);
-    preamble->keeps_offset = preamble->repl_offset > 0 && !(condition_all() & CONDITION_REPLICA);
+    preamble->keeps_offset =
+        preamble->repl_offset > 0 && (!(condition_all() & CONDITION_REPLICA) ||
+                                         data_set_synced_offset() == preamble->repl_offset);
     preamble->aof = aof_synced_offset(aof) >= 0 ? "on" : "off";
     preamble->contact_ms = data_set_contact_ms();
     preamble->flushed_ms = persistence_find_flushed_ms();

@@ -1,5 +1,6 @@
 /* Numbered databases in a cluster: a slot has one owner for all of them, and the checks that
  * protect data see all of them. The replies of a single node are in interop/recorded. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -135,6 +136,25 @@ Test(cluster_databases, replica_with_fewer_databases_does_not_write_to_another)
         wait_until(20000, node_log_has(replica, "failed on this replica"));
         node_expect(replica, "0", "EXISTS b {06S}b");
     }
+}
+
+/* Otherwise an outdated sibling, or an old RDB file of the primary, would count as newer. */
+Test(cluster_databases, replica_keeps_its_offset_after_a_failed_select, CASE_TEST)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "databases 2\n");
+    wait_until(20000, node_in_sync(replica, primary));
+    set_in(primary, 0, "a");
+    wait_until(20000, node_in_sync(replica, primary));
+    int64_t offset = node_info_number(replica, "slave_repl_offset");
+    set_in(primary, 3, "b");
+    wait_until(20000, node_log_has(replica, "failed on this replica"));
+    node_kill(primary);
+    cr_expect_geq(node_info_number(replica, "slave_repl_offset"), offset);
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_restart(replica);
+    cr_expect_geq(node_info_number(replica, "master_repl_offset"), offset);
 }
 
 Test(cluster_databases, commands_behind_a_denied_select_do_not_run)
