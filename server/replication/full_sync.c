@@ -25,6 +25,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -35,6 +36,10 @@ enum { MARK_LEN = 40, CHUNK = 256 * 1024, NEWLINE_MS = 1000 };
 static char temporary_path[64];
 static char unloaded_path[64];
 static const char *path; /* of the current snapshot; used by the thread of primary_link.c */
+
+/* The replication ID of a snapshot that has failed to load after the keys had been deleted. The
+ * node's files still have those keys. Empty: there is none. For the thread of primary_link.c. */
+static char failed_id[JOURNAL_ID_LEN + 1];
 
 static _Atomic int64_t arrived_offset = -1; /* written by the thread of primary_link.c */
 static atomic_bool has_reconnected;         /* set by any thread, cleared by full_sync_run */
@@ -169,7 +174,7 @@ static enum full_sync_result full_sync_receive_file(
     if (transfer.file < 0) {
         error_set(error, "cannot create the file %s for the snapshot of the primary: %s", path,
             strerror(errno));
-        return FULL_SYNC_BROKEN;
+        return FULL_SYNC_UNSTORED;
     }
     int64_t start = clock_monotonic_ms();
     bool ok = full_sync_receive(&transfer);
@@ -177,7 +182,9 @@ static enum full_sync_result full_sync_receive_file(
     buffer_free(&transfer.head);
     *lacks_space = transfer.lacks_space;
     if (!ok)
-        return transfer.is_unreadable ? FULL_SYNC_UNREADABLE : FULL_SYNC_BROKEN;
+        return transfer.is_unreadable ? FULL_SYNC_UNREADABLE
+               : transfer.lacks_space ? FULL_SYNC_UNSTORED
+                                      : FULL_SYNC_BROKEN;
     log_write(LOG_NOTICE, "Received %lld bytes of data from the primary in %.3f seconds",
         (long long)transfer.received, (double)(clock_monotonic_ms() - start) / 1000);
     return FULL_SYNC_DONE;
@@ -209,6 +216,14 @@ void full_sync_tick(void)
     pthread_mutex_unlock(&mutex);
 }
 
+static bool full_sync_has_files(void)
+{
+    char *name = config_text(CONFIG_DBFILENAME);
+    bool has_files = config_is(CONFIG_APPENDONLY) || !path_is_missing(name);
+    free(name);
+    return has_files;
+}
+
 /* Replaces the data by that of the file. In the meantime the journal has a new, random replication
  * ID, so that a snapshot that is made now is not mistaken for a snapshot of the old or the new
  * data. */
@@ -220,8 +235,11 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     aof_switch_off(NULL);
     journal_backlog_stop(journal);
     journal_restart(journal, NULL, 0);
+    if (data_set_count_keys() > 0 && full_sync_has_files())
+        memcpy(failed_id, position->id, sizeof failed_id);
     if (!persistence_load_rdb(path, error))
         return false;
+    failed_id[0] = '\0';
     journal_backlog_start(journal);
     journal_restart(journal, position->id, position->offset);
     data_set_set_contact_ms(0);
@@ -289,13 +307,28 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
                      origin.offset > position->offset;
     if (is_needed && !rdb_copy_adopt(unloaded_path, name))
         return;
-    if (is_needed)
+    if (is_needed) {
         log_write(LOG_WARNING,
             "The primary may lack some of the data in %s, so that file was renamed to %s",
             unloaded_path, name);
-    else
+        failed_id[0] = '\0';
+    } else {
         unlink(unloaded_path);
+    }
     rdb_copy_note_moved(unloaded_path, is_needed ? name : NULL);
+}
+
+/* If the unloaded snapshot has been deleted, and the primary has another history since, only the
+ * files are left. Their keys can be compared and saved once a restart has loaded them. */
+static bool full_sync_check_files(const struct stream_position *position, struct error *error)
+{
+    if (data_set_synced_offset() >= 0) /* it has been promoted since */
+        failed_id[0] = '\0';
+    return failed_id[0] == '\0' || strcmp(failed_id, position->id) == 0 ||
+           !path_is_missing(unloaded_path) ||
+           error_set(error,
+               "an earlier snapshot has failed to load, and the files of this replica may have "
+               "keys that the primary has lost since. Restart this replica, so that it loads them");
 }
 
 void full_sync_open(void)
@@ -376,6 +409,8 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     int *database, struct error *error)
 {
     atomic_store(&has_reconnected, false);
+    if (!full_sync_check_files(position, error))
+        return FULL_SYNC_FILES_AT_RISK;
     bool lacks_space = false, is_kept = false;
     path = temporary_path;
     enum full_sync_result result = full_sync_receive_file(socket, &lacks_space, error);

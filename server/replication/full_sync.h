@@ -11,12 +11,14 @@ void full_sync_open(void);
 
 enum full_sync_result {
     FULL_SYNC_DONE,
-    FULL_SYNC_BROKEN,     /* the snapshot is not complete; the old data is still there */
-    FULL_SYNC_UNREADABLE, /* this server can't read the snapshot; the old data is still there */
-    FULL_SYNC_EMPTY,      /* the guard has refused the snapshot; the old data is still there */
-    FULL_SYNC_UNSAVED,    /* no copy of the old data could be saved; it is still there */
-    FULL_SYNC_UNLOADED,   /* the snapshot cannot be loaded; the store is empty */
-    FULL_SYNC_STOPPED,    /* the target has changed; the old data is still there */
+    FULL_SYNC_BROKEN,        /* the snapshot is not complete; the old data is still there */
+    FULL_SYNC_UNSTORED,      /* it can't be written to disk; the old data is still there */
+    FULL_SYNC_UNREADABLE,    /* this server can't read the snapshot; the old data is still there */
+    FULL_SYNC_EMPTY,         /* the guard has refused the snapshot; the old data is still there */
+    FULL_SYNC_UNSAVED,       /* no copy of the old data could be saved; it is still there */
+    FULL_SYNC_UNLOADED,      /* the snapshot cannot be loaded; the store is empty */
+    FULL_SYNC_FILES_AT_RISK, /* the store is still empty, and files may have the last copy */
+    FULL_SYNC_STOPPED,       /* the target has changed; the old data is still there */
 };
 
 /* What protects the old data. */

@@ -186,7 +186,9 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
     case APPLY_UNKNOWN:
         return END_GIVEN_UP;
     case APPLY_FAILED:
-        /* The data here may differ from the primary's: no replica can continue from it. */
+        /* The data here may differ from the primary's: no replica can continue from it. Its offset
+         * still counts when it is compared with older copies. */
+        role_set_synced(link->target.generation, journal_offset(journal));
         journal_backlog_stop(journal);
         replicas_close_all("this replica needs a full resynchronization");
         return END_UNLOADED;
@@ -268,6 +270,11 @@ static enum end primary_link_full_sync(struct primary_link *link,
         break;
     case FULL_SYNC_UNSAVED:
         error_prefix(error, "cannot save the data of this replica before replacing it");
+        return END_UNLOADED;
+    case FULL_SYNC_UNSTORED:
+        primary_link_note_refusal(link->target.generation);
+        break;
+    case FULL_SYNC_FILES_AT_RISK:
         return END_UNLOADED;
     case FULL_SYNC_BROKEN:
     case FULL_SYNC_STOPPED:

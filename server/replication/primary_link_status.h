@@ -17,7 +17,8 @@ struct primary_link_status {
     int64_t last_io_ms;    /* Unix time of the last byte from the primary; 0: none */
     int64_t down_since_ms; /* Unix time; 0: it is up, or never was */
     bool ever_connected;
-    /* Since it last connected, this replica has failed to apply a command or a snapshot. */
+    /* Since it last connected, this replica has failed to apply a command, or to store or read a
+     * snapshot. */
     bool has_refused_writes;
     enum primary_link_succession succession;
     uint64_t write_epoch; /* see struct cluster_replication */

@@ -1,5 +1,6 @@
 /* A file that can't be examined is never mistaken for a missing or an empty one. */
 #include "tests/support/bad_host.h"
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/shell.h"
@@ -101,4 +102,41 @@ Test(io_errors, in_a_snapshot_leave_the_previous_file_in_place)
         node_restart(node);
         node_expect(node, "value", "GET old");
     }
+}
+
+Test(io_errors, in_a_snapshot_do_not_let_an_empty_primary_replace_the_files, CASE_TEST)
+{
+    struct node *node = start_node("save 3600 1\n");
+    struct node *primary = node_start("enable-debug-command yes\n");
+    node_expect(node, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    node_expect(primary, "OK", "SET key value");
+    wait_until(LIMIT_MS, node_in_sync(node, primary));
+    node_expect(node, "OK", "SAVE");
+    bad_host_change((struct bad_host){ .failing = "open unloaded-*", .successes = 2 });
+    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID");
+    node_expect(primary, "*", "CLIENT KILL TYPE replica");
+    wait_until(LIMIT_MS, node_log_has(node, "has no data now"));
+    node_kill(primary);
+    cr_assert_eq(shell_run(LIMIT_MS, NULL, "rm '%s'/*.rdb.replaced-*; rm '%s'/unloaded-*",
+                     node_path(node, ""), node_path(node, "")),
+        0);
+    bad_host_change((struct bad_host){ 0 });
+    node_restart(primary);
+    wait_until(LIMIT_MS, node_log_has(node, "Restart this replica"));
+    node_kill(node);
+    node_kill(primary);
+    node_restart(node);
+    node_expect(node, "value", "GET key");
+}
+
+/* It would otherwise be elected, although it has been missing writes ever since. */
+Test(io_errors, in_storing_a_snapshot_count_as_refused_writes, CASE_TEST)
+{
+    struct node *node = start_node("");
+    bad_host_change((struct bad_host){ .failing = "open temp-full-sync-*" });
+    replicate(node);
+    wait_until(LIMIT_MS, node_info_is(node, "master_writes_refused", "1"));
+    bad_host_change((struct bad_host){ 0 });
+    wait_until(LIMIT_MS, node_info_is(node, "master_link_status", "up"));
+    cr_expect_null(strstr(node_text(node, "INFO replication"), "master_writes_refused"));
 }
