@@ -199,8 +199,8 @@ static int batch_run_file(struct batch *batch, FILE *file)
     size_t capacity = 0;
     ssize_t len;
     while ((len = getline(&line, &capacity, file)) >= 0 &&
-           batch_run_line(batch, (struct bytes){ line, (size_t)len })) {
-    }
+           batch_run_line(batch, (struct bytes){ line, (size_t)len }))
+        fflush(stdout); /* whoever writes the next line may be waiting for this output */
     int read_error = ferror(file) != 0 ? errno : 0;
     free(line);
     return read_error;

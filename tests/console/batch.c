@@ -382,7 +382,7 @@ Test(console_batch, backup_warns_of_a_loss_since_an_earlier_line, CASE_TEST)
     cluster_fill(cluster, "k", 2000);
     FILE *lines = start_batch(node_port(cluster->nodes[0]));
     fprintf(lines, "backup %s\n", scratch_path("first"));
-    wait_until(20000, file_exists(scratch_path("first/backup.json")));
+    wait_until(20000, batch_has_printed("saved 2,000 keys"));
     node_kill(cluster->nodes[1]);
     node_restart(cluster->nodes[1]);
     cluster_wait_ok(cluster, 20000);
