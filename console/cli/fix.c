@@ -463,8 +463,8 @@ static void fix_print_end(const struct fix *fix)
             : fix->lost ? "the repairs are done, but keys may have been lost: see above"
             : lost_keys_are_in_doubt(fix->cli->model)
                 ? "the repairs are done, but a primary is missing keys: run slotctl check"
-            : fix->cli->model->open > 0 ? "the repairs are done"
-                                        : "everything is repaired");
+            : others || fix->cli->model->open > 0 ? "the repairs are done"
+                                                  : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",
             fix->lost ? ", but keys may have been lost: see above"
