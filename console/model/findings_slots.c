@@ -150,6 +150,21 @@ static void findings_advise_successor(
         finding_node_name(model, primary).text, command);
 }
 
+static void findings_advise_unaccepted(
+    struct finding *finding, const struct model *model, int primary, int successor)
+{
+    struct format keys;
+    struct finding_text name = finding_node_name(model, successor),
+                        old = finding_node_name(model, primary);
+    finding_advise(finding,
+        "%s has taken over with %s, but the other nodes don't accept that, because its config "
+        "epoch is older than that of %s. Don't start %s yet: it would replace these keys. Copy its "
+        "files, which may have later writes, and run %s exec CLUSTER BUMPEPOCH. Then run slotctl "
+        "check again",
+        name.text, format_keys(&keys, model->nodes[successor]->figures.keys), old.text, old.text,
+        finding_command(model, model->nodes[successor]).text);
+}
+
 /* A member that was down when a primary was removed still has its ID, with the slots that it had.
  * Returns false unless nodes that have forgotten the ID claim all slots of the finding. */
 static bool findings_advise_on_old_id(struct finding *finding, const struct model *model, int old)
@@ -204,6 +219,7 @@ static void findings_advise_takeover(
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
+    int unaccepted = recovery_find_unaccepted_successor(model, index);
     int loading = model_find_loading_replica(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
     if (primary->health == MODEL_HIDDEN || findings_advise_on_old_id(finding, model, index))
@@ -212,6 +228,8 @@ static void findings_advise_takeover(
     bool is_urgent = election.text[0] != '\0' && !finding_has_just_returned(primary);
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
+    else if (unaccepted != MODEL_NOBODY)
+        findings_advise_unaccepted(finding, model, index, unaccepted);
     else if (successor != MODEL_NOBODY)
         findings_advise_successor(finding, model, index, successor);
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
@@ -303,7 +321,8 @@ static void findings_find_not_served(
         bool alone = model_node_is_lost(node) && node->health != MODEL_HIDDEN &&
                      model_best_replica(model, node) == MODEL_NOBODY &&
                      model_find_loading_replica(model, i) == MODEL_NOBODY &&
-                     recovery_find_successor(model, i) == MODEL_NOBODY;
+                     recovery_find_successor(model, i) == MODEL_NOBODY &&
+                     recovery_find_unaccepted_successor(model, i) == MODEL_NOBODY;
         struct finding *finding = finding_add(findings, row, model, i, "%s %s not served: %s %s%s",
             format_slots(&node->slots).text, format_slots_are(&node->slots),
             finding_node_name(model, i).text, finding_node_state(node).text,
@@ -420,7 +439,9 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     if (findings_advise_on_old_id(finding, model, owner))
         return;
     struct address address = model_node_shown_address(model->nodes[second]);
-    if (model->nodes[owner]->address.port == 0 && model->nodes[second]->view.line_count == 1)
+    if (recovery_find_unaccepted_successor(model, owner) == second)
+        finding_advise(finding, "follow the advice for the slots that are not served");
+    else if (model->nodes[owner]->address.port == 0 && model->nodes[second]->view.line_count == 1)
         finding_advise(finding,
             "%s has probably lost its nodes.conf: follow the advice for the slots that are not "
             "served",

@@ -803,6 +803,28 @@ int recovery_find_successor(const struct model *model, int primary)
     return successor;
 }
 
+/* An outdated primary claims the slots, too, but doesn't know of the newer epoch. */
+int recovery_find_unaccepted_successor(const struct model *model, int primary)
+{
+    const struct model_node *lost = model->nodes[primary];
+    unsigned first = 0, last;
+    if (!model_node_is_lost(lost) || model_node_responds(lost) ||
+        !slot_set_next_range(&lost->slots, &first, &last))
+        return MODEL_NOBODY;
+    int index = model->slots[first].second_owner;
+    const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    if (node == NULL || !finding_has_figures(node) || !node->has_view || node->figures.keys <= 0 ||
+        !model_node_reuses_votes(node) || node->figures.second_offset <= 0)
+        return MODEL_NOBODY;
+    const struct model_view_line *line = model_find_line(model, index, primary);
+    struct slot_set claimed = model_view_slots(&node->view, &node->id);
+    return line != NULL && (line->node->flags & NODE_PRIMARY) && line->node->range_count == 0 &&
+                   line->node->config_epoch > model_view_own(&node->view)->config_epoch &&
+                   slot_set_is_subset(&claimed, &lost->slots)
+               ? index
+               : MODEL_NOBODY;
+}
+
 int recovery_find_failed_exporter(const struct model *model, int primary)
 {
     for (int i = 0; i < (int)model->node_count; i++) {

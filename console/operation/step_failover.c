@@ -8,6 +8,7 @@
  *
  * While Redis and Valkey answer BUSY, they still hand over, with an offset that doesn't include the
  * writes of the running script. So the primary is asked right before each order, and afterwards. */
+#include "common/number.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/changes.h"
@@ -140,19 +141,6 @@ static void step_failover_on_pinged(
         step_failover_order(operation);
 }
 
-static void step_failover_fail_in_election(struct operation *operation, int node)
-{
-    char why[300];
-    const struct model_node *replica = step_node_in_model(operation, node);
-    snprintf(why, sizeof why,
-        "the majority of primaries didn't vote for it, or the primary refused or didn't answer in "
-        "time; see their logs%s",
-        replica != NULL && model_node_reuses_votes(replica)
-            ? ". This server also starts no election within four node timeouts of its previous one"
-            : "");
-    step_failover_fail(operation, why);
-}
-
 static void step_failover_on_role(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -175,7 +163,10 @@ static void step_failover_on_role(
     } else if (waited >= LIMIT_MS && error != NULL) {
         step_failover_fail_undecided(operation, error);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail_in_election(operation, node);
+        step_failover_fail(
+            operation, "the majority of primaries didn't vote for it, or the primary refused or "
+                       "didn't answer in time; see their logs. Redis also refuses an election for "
+                       "up to four node timeouts after the previous one in that shard");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -257,35 +248,22 @@ static void step_failover_wait_for_slots(struct operation *operation)
     }
 }
 
-/* What a node's answer to CLUSTER NODES says. */
-struct step_failover_view {
-    struct slot_set slots; /* of the primary */
-    bool reaches_primary;
-    bool reaches_majority; /* of the primaries with slots */
-};
-
-static bool step_failover_reaches(const struct model_view_node *node)
-{
-    return node->connected && !(node->flags & (NODE_PFAIL | NODE_FAIL));
-}
-
-static bool step_failover_read_view(
-    const struct operation *operation, const redisReply *reply, struct step_failover_view *out)
+/* Reads which slots the primary has in this answer to CLUSTER NODES, and whether the node that has
+ * answered can reach it. */
+static bool step_failover_read_slots(const struct operation *operation, const redisReply *reply,
+    struct slot_set *slots, bool *reachable)
 {
     const struct node_id *primary = &operation->plan.nodes[step_current(operation)->peer].id;
     struct bytes text;
     struct model_view view;
     struct error error;
-    int balance = 0;
+    *slots = (struct slot_set){ { 0 } };
     if (!reply_text(reply, &text) || !model_view_parse(text, &view, &error))
         return false;
     const struct model_view_line *line = model_view_find(&view, primary, 0);
-    for (size_t i = 0; i < view.line_count; i++)
-        if (view.lines[i].node->range_count > 0)
-            balance += step_failover_reaches(view.lines[i].node) ? 1 : -1;
-    out->slots = model_view_slots(&view, primary);
-    out->reaches_primary = line != NULL && step_failover_reaches(line->node);
-    out->reaches_majority = balance > 0;
+    *slots = model_view_slots(&view, primary);
+    *reachable =
+        line != NULL && line->node->connected && !(line->node->flags & (NODE_PFAIL | NODE_FAIL));
     model_view_free(&view);
     return true;
 }
@@ -340,37 +318,23 @@ static void step_failover_refresh_claims(struct operation *operation, unsigned n
             (void *)(uintptr_t)number, commands[i].argv, commands[i].argc);
 }
 
-/* If a node has won an election within the last two node timeouts, some servers count those votes
- * again, and it takes over with the config epoch of that election. The old primary has a newer one,
- * so it gets the slots back, and the writes in between are lost. A new epoch prevents that; a
- * regular election replaces it. Nobody checks a claim that is made without votes, so the replica
- * must know exactly which slots its primary has, and must not be in a minority partition. */
-static void step_failover_renew_epoch(struct operation *operation, int node)
-{
-    step_ask_words(operation, node, step_ignore_reply, NULL, "CLUSTER", "BUMPEPOCH", NULL);
-}
-
 static void step_failover_on_known_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct step_failover_view view;
-    const struct model_node *replica = step_node_in_model(operation, node);
-    if (!step_failover_read_view(operation, reply, &view)) {
+    struct slot_set known;
+    bool reachable;
+    if (!step_failover_read_slots(operation, reply, &known, &reachable)) {
         step_failover_fail(operation, error != NULL ? error : "unexpected reply");
         return;
     }
-    bool agrees = slot_set_is_subset(&view.slots, &operation->missing);
-    slot_set_subtract(&operation->missing, &view.slots);
+    slot_set_subtract(&operation->missing, &known);
     if (!slot_set_is_empty(&operation->missing)) {
         step_failover_wait_for_slots(operation);
         return;
     }
-    if (agrees && view.reaches_primary && view.reaches_majority && replica != NULL &&
-        model_node_reuses_votes(replica))
-        step_failover_renew_epoch(operation, node);
     unsigned first = 0, last;
-    if (view.reaches_primary && operation->plan.nodes[node].keeps_unclaimed_slots &&
-        slot_set_next_range(&view.slots, &first, &last))
+    if (reachable && operation->plan.nodes[node].keeps_unclaimed_slots &&
+        slot_set_next_range(&known, &first, &last))
         step_failover_refresh_claims(operation, first);
     else
         step_failover_begin(operation);
@@ -394,17 +358,15 @@ static void step_failover_ask(struct operation *operation, int node, step_on_rep
 static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct step_failover_view view;
+    bool reachable;
     const struct model_node *primary = step_node_in_model(operation, node);
     operation->checks_for_script =
         reply != NULL && (primary == NULL || !model_node_is_slotd(primary));
-    if (step_failover_read_view(operation, reply, &view)) {
-        operation->missing = view.slots;
+    if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,
             "CLUSTER", "NODES", NULL);
-    } else if (!step_failover_stop_for_script(operation, error)) {
+    else if (!step_failover_stop_for_script(operation, error))
         step_failover_begin(operation);
-    }
 }
 
 static void step_failover_ask_slots(struct operation *operation)
@@ -514,16 +476,90 @@ static void step_failover_exclude_moves(struct operation *operation)
         step_failover_compare(operation);
 }
 
+/* --- the replica's previous election ---
+ *
+ * A node that reuses its votes takes over with the config epoch of that election. The old primary
+ * has a newer one, so it gets the slots back, and the writes in between are lost. CLUSTER BUMPEPOCH
+ * is no remedy: the node could then win from a minority partition. No server reports when the
+ * election was, but it was before the node became a replica. */
+
+static void step_failover_await_election(struct operation *operation)
+{
+    if (operation->cancelling)
+        step_end_cancelled(operation);
+    else if (client_now() < operation->election_at)
+        step_later(operation, REFUSED_MS, step_failover_await_election);
+    else
+        step_failover(operation);
+}
+
+static void step_failover_on_cluster_info(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes info;
+    struct format left;
+    if (error != NULL || !reply_text(reply, &info) ||
+        reply_field_number(info, "cluster_stats_messages_auth-ack_received", 0) == 0) {
+        step_failover_exclude_moves(operation);
+        return;
+    }
+    step_log(operation,
+        "waiting for %s: %s may have been elected recently, and could lose writes if it took over "
+        "again within four node timeouts",
+        format_duration(&left, operation->election_at - client_now()),
+        step_node_name(operation, node));
+    step_failover_await_election(operation);
+}
+
+/* How many milliseconds ago the connection to the primary was made, at least; -1: there is none. */
+static int64_t step_failover_find_link_age(struct bytes clients)
+{
+    while (clients.len > 0) {
+        struct bytes line = bytes_cut(&clients, '\n'), field, value;
+        int64_t seconds = 0;
+        bool is_primary = false;
+        while (reply_next_client_field(&line, &field, &value))
+            if (bytes_is(field, "age"))
+                number_parse(value, &seconds);
+            else if (bytes_is(field, "flags"))
+                is_primary = value.len > 0 && memchr(value.data, 'M', value.len) != NULL;
+        if (is_primary)
+            return (MIN(MAX(seconds, 1), INT32_MAX) - 1) * 1000;
+    }
+    return -1;
+}
+
+static void step_failover_check_election(
+    struct operation *operation, int node, struct bytes clients)
+{
+    enum { DEFAULT_TIMEOUT_MS = 15000, LEAST_TIMEOUT_MS = 1000, TIMEOUTS = 4 };
+    const struct model_node *replica = step_node_in_model(operation, node);
+    int64_t age = step_failover_find_link_age(clients), left = 0;
+    if (operation->election_at == 0 && age >= 0 && replica != NULL &&
+        model_node_reuses_votes(replica)) {
+        int64_t timeout =
+            setting_number(&replica->settings, SETTING_NODE_TIMEOUT, DEFAULT_TIMEOUT_MS);
+        left = TIMEOUTS * MIN(MAX(timeout, LEAST_TIMEOUT_MS), INT32_MAX) - age;
+    }
+    if (left <= 0) {
+        step_failover_exclude_moves(operation);
+        return;
+    }
+    operation->election_at = client_now() + left;
+    step_ask_words(operation, node, step_failover_on_cluster_info, NULL, "CLUSTER", "INFO", NULL);
+}
+
 static void step_failover_on_clients(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct bytes clients;
     struct error why;
-    if (error == NULL && reply_text(reply, &clients) &&
-        !changes_check_others(clients, &operation->plan.nodes[node].announced, &why))
+    if (error != NULL || !reply_text(reply, &clients))
+        step_failover_exclude_moves(operation);
+    else if (!changes_check_others(clients, &operation->plan.nodes[node].announced, &why))
         step_failover_fail(operation, why.text);
     else
-        step_failover_exclude_moves(operation);
+        step_failover_check_election(operation, node, clients);
 }
 
 static void step_failover_on_named(

@@ -769,12 +769,12 @@ Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allo
     cr_expect_null(strstr(node_text(replica, "INFO commandstats"), "cluster|delslots:calls=1"));
 }
 
-/* The third failover reuses the votes of the first. */
+/* The third failover would reuse the votes of the first. */
 Test(console_takeover, redis_node_stays_primary_after_its_second_failover, CASE_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster =
-        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 60000\n");
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 3000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     for (int i = 0; i < 3; i++) {
         struct node *next = i % 2 == 0 ? replica : primary, *old = i % 2 == 0 ? primary : replica;
@@ -783,6 +783,39 @@ Test(console_takeover, redis_node_stays_primary_after_its_second_failover, CASE_
             slotctl_output);
         wait_until(20000, node_has_role(old, "slave") && node_has_role(next, "master"));
     }
+}
+
+/* The replica reuses its votes, and takes over with an older epoch than its dead primary's. */
+Test(console_takeover, redis_successor_with_an_old_epoch_keeps_its_keys, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-node-timeout 60000\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k"), *other = cluster->nodes[0];
+    struct node *replica = cluster_replica_of(cluster, primary);
+    node_expect(primary, "OK", "SET k v");
+    for (int i = 0; i < 2; i++) {
+        struct node *next = i == 0 ? replica : primary, *old = i == 0 ? primary : replica;
+        wait_until(20000, node_in_sync(next, old));
+        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(old), node_port(next)), 0, "%s",
+            slotctl_output);
+    }
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(20000, node_has_role(replica, "master"));
+    wait_until(40000,
+        (slotctl("-p %d check", node_port(other)), slotctl_printed("exec CLUSTER BUMPEPOCH")));
+    cr_expect(slotctl_printed("Don't start") && !slotctl_printed("fix slots-claimed-twice"), "%s",
+        slotctl_output);
+    cr_assert_eq(
+        slotctl("-p %d --yes exec CLUSTER BUMPEPOCH", node_port(replica)), 0, "%s", slotctl_output);
+    wait_until(
+        60000, cluster_sees(other, replica, "master") &&
+                   strstr(node_text(other, "GET k"), scratch_printf(":%d", node_port(replica))));
+    node_restart(primary);
+    wait_until(20000, node_in_sync(primary, replica));
+    node_expect(replica, "v", "GET k");
 }
 
 /* Makes nodes.conf unwritable, even for root, or repairs that. */
