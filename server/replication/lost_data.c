@@ -353,10 +353,12 @@ static bool lost_data_predates_election(struct bytes info,
     const struct lost_data_question *question, const struct lost_data_answer *answer)
 {
     int64_t end = lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
+    bool is_known = lost_data_has_known_position(info, question) ||
+                    (question->loaded_id[0] &&
+                        bytes_is(lost_data_find(info, "\nmaster_replid2:"), question->loaded_id));
     return question->is_elected && bytes_is(lost_data_find(info, "\npromotions:"), "0") &&
            answer->loaded == LOADED_RDB && answer->is_untouched &&
-           (answer->keys == 0 || answer->uptime <= LOST_DATA_REPLACED_S) &&
-           lost_data_has_known_position(info, question) &&
+           (answer->keys == 0 || answer->uptime <= LOST_DATA_REPLACED_S) && is_known &&
            lost_data_compare(question, end) == LACK_YES && question->sibling_offset <= end;
 }
 

@@ -61,6 +61,28 @@ Test(last_copy_successor, successor_with_a_file_from_before_its_election_is_repl
     cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
 }
 
+Test(last_copy_successor, such_a_successor_is_also_replaced_after_a_restart_from_an_aof, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", long_timeout);
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(first, "OK", "CONFIG SET appendonly yes");
+    node_expect(first, "OK", "CONFIG REWRITE");
+    node_wait_aof_rewrite(first);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(second, first));
+    node_expect(second, "OK", "SAVE");
+    node_expect(first, "OK", "SET new %s", scratch_printf("%02000d", 0));
+    node_kill(first);
+    node_expect(second, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(second, "master"));
+    node_expect(second, "OK", "CLUSTER SAVECONFIG");
+    node_kill(second);
+    node_restart(first);
+    node_restart(second);
+    wait_until(20000, node_in_sync(second, first));
+    cr_expect_eq(node_integer(second, "DBSIZE"), KEYS + 1);
+}
+
 static void take_over_and_restart(struct node *node)
 {
     node_expect(node, "OK", "CLUSTER FAILOVER TAKEOVER");
