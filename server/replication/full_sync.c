@@ -307,25 +307,22 @@ static void full_sync_retire_unloaded(const struct stream_position *position)
                      origin.offset > position->offset;
     if (is_needed && !rdb_copy_adopt(unloaded_path, name))
         return;
-    if (is_needed) {
+    if (is_needed)
         log_write(LOG_WARNING,
             "The primary may lack some of the data in %s, so that file was renamed to %s",
             unloaded_path, name);
-        failed_id[0] = '\0';
-    } else {
+    else
         unlink(unloaded_path);
-    }
     rdb_copy_note_moved(unloaded_path, is_needed ? name : NULL);
 }
 
-/* If the unloaded snapshot has been deleted, and the primary has another history since, only the
- * files are left. Their keys can be compared and saved once a restart has loaded them. */
+/* If the primary has another history than at the failed load, the files may have the only usable
+ * copy. Their keys can be compared and saved once a restart has loaded them. */
 static bool full_sync_check_files(const struct stream_position *position, struct error *error)
 {
     if (data_set_synced_offset() >= 0) /* it has been promoted since */
         failed_id[0] = '\0';
     return failed_id[0] == '\0' || strcmp(failed_id, position->id) == 0 ||
-           !path_is_missing(unloaded_path) ||
            error_set(error,
                "an earlier snapshot has failed to load, and the files of this replica may have "
                "keys that the primary has lost since. Restart this replica, so that it loads them");

@@ -117,9 +117,6 @@ Test(io_errors, in_a_snapshot_do_not_let_an_empty_primary_replace_the_files, CAS
     node_expect(primary, "*", "CLIENT KILL TYPE replica");
     wait_until(LIMIT_MS, node_log_has(node, "has no data now"));
     node_kill(primary);
-    cr_assert_eq(shell_run(LIMIT_MS, NULL, "rm '%s'/*.rdb.replaced-*; rm '%s'/unloaded-*",
-                     node_path(node, ""), node_path(node, "")),
-        0);
     bad_host_change((struct bad_host){ 0 });
     node_restart(primary);
     wait_until(LIMIT_MS, node_log_has(node, "Restart this replica"));
