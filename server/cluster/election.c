@@ -240,6 +240,20 @@ static bool election_awaits_disk(
     return true;
 }
 
+static bool election_has_outdated_sibling(const struct cluster *cluster, uint64_t offset)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (election_is_sibling(cluster, node) && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
+            node->offset > 0 && node->offset < offset &&
+            !heartbeat_may_explain((int64_t)(offset - node->offset)))
+            return true;
+    }
+    return false;
+}
+
+/* A replica that has refused writes is certain to lack some. It stands only if a sibling with even
+ * less data could win otherwise. */
 static bool election_is_data_fresh(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -248,6 +262,9 @@ static bool election_is_data_fresh(
     if (config->replica_validity_factor == 0 || election_is_manual(cluster) ||
         replication->primary_lost_data)
         return true;
+    if (replication->has_refused_writes &&
+        !election_has_outdated_sibling(cluster, replication->offset))
+        return false;
     if (age > config->node_timeout)
         age -= config->node_timeout;
     return age >= 0 &&
@@ -444,7 +461,8 @@ static bool election_awaits_uninformed_sibling(
 static const char *election_await_newer_node(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
-    if (replication->age >= 0 || election_is_urgent(cluster, replication))
+    if ((replication->age >= 0 && !replication->has_refused_writes) ||
+        election_is_urgent(cluster, replication))
         return NULL;
     if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))
         return "Waiting for a restarted node that has newer data.";
@@ -571,7 +589,8 @@ void election_take_over(struct cluster *cluster)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
-    ownership_mark_foreign_keys(cluster, link.age >= 0 && !link.primary_lost_data);
+    ownership_mark_foreign_keys(
+        cluster, link.age >= 0 && !link.has_refused_writes && !link.primary_lost_data);
     if (link.primary_lost_data)
         ownership_close_empty_leftovers(cluster);
     outgoing_pong_to_all_before(cluster, old);

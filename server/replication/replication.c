@@ -121,7 +121,7 @@ struct cluster_replication replication_for_cluster(void)
     int64_t age = -1;
     if (link_up)
         age = now - status.last_io_ms;
-    else if (status.ever_connected && !link.has_refused_writes)
+    else if (status.ever_connected)
         age = now - status.down_since_ms;
     struct aof *aof = persistence_aof();
     bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);
@@ -130,6 +130,7 @@ struct cluster_replication replication_for_cluster(void)
     return (struct cluster_replication){ .offset = (uint64_t)status.offset,
         .link_up = link_up,
         .age = age,
+        .has_refused_writes = link.has_refused_writes,
         .disk_failed_ms = aof_fails && unwritten > unsaved ? unwritten : unsaved,
         .disk_stalled_ms = aof_fails ? 0 : unwritten,
         .behind = primary_link_is_behind(),

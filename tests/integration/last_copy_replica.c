@@ -423,6 +423,27 @@ static void disconnect_replica(struct node *replica, struct node *primary)
     node_expect(replica, "1", "CLIENT KILL TYPE master");
 }
 
+Test(last_copy_replica, replica_that_has_refused_a_write_goes_before_an_outdated_one, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(
+        3, 2, "repl-diskless-sync-delay 0\ncluster-replica-validity-factor 100\n");
+    struct node *primary = cluster->nodes[0];
+    node_stop(primary);
+    node_add_config(primary, "cluster-databases 2\n");
+    node_restart(primary);
+    cluster_form(cluster, CLUSTER_BY_COMMANDS);
+    struct node *newer = cluster->nodes[3], *older = cluster->nodes[4];
+    node_expect(primary, "OK", "SET {b}old 1");
+    disconnect_replica(older, primary);
+    node_expect(primary, "OK", "SET {b}new %s", scratch_printf("%02000d", 0));
+    wait_until(20000, node_in_sync(newer, primary));
+    node_expect(primary, "1", "MOVE {b}old 1");
+    wait_until(20000, node_info_is(newer, "master_writes_refused", "1"));
+    node_kill(primary);
+    wait_until(20000, node_has_role(newer, "master") || node_has_role(older, "master"));
+    cr_expect(node_has_role(newer, "master"));
+}
+
 /* Returns the replica while it is checking a snapshot of its primary, which is down. */
 static struct node *lose_primary_after_transfer(void)
 {
