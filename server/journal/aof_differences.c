@@ -1,7 +1,7 @@
 /* "#TS:1700000000" says that the commands after it were written from that second on. It is in the
  * file but not in the journal; at a substitute, each has bytes that the other lacks. Such a
  * difference moves everything after it: the writer's shift decreases by the number of extra bytes
- * in the file. When the writer goes back to write bytes again, it also overwrites the differences
+ * in the file. When the writer writes bytes again, it needs the differences
  * among them; therefore those after the keeper's offset are remembered.
  *
  * "#REPL:ID:OFFSET" says that the commands after it are the replication stream with that ID from
@@ -14,6 +14,7 @@
 #include "server/journal/journal_substitutes.h"
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -67,6 +68,74 @@ static void aof_differences_drop_oldest(struct aof *aof)
     aof_differences_settle(aof, until);
 }
 
+/* Returns how many bytes were written; if not all, errno is set. */
+static size_t aof_differences_write_at(int fd, struct bytes text, int64_t place)
+{
+    size_t done = 0;
+    while (done < text.len) {
+        ssize_t written = pwrite(fd, text.data + done, text.len - done, place + (int64_t)done);
+        if (written == 0)
+            errno = ENOSPC;
+        if (written > 0)
+            done += (size_t)written;
+        else if (errno != EINTR)
+            break;
+    }
+    return done;
+}
+
+/* Moves the reader up to the offset `end`. Unless `place` is NULL, writes the bytes there. */
+static bool aof_differences_copy(int fd, struct journal_reader *reader, int64_t end, int64_t *place)
+{
+    struct iovec view;
+    for (int64_t left; (left = end - journal_reader_offset(reader)) > 0;) {
+        if (journal_reader_peek(reader, &view, 1) == 0)
+            return false;
+        struct bytes text = { view.iov_base, MIN(view.iov_len, (size_t)left) };
+        if (place != NULL && aof_differences_write_at(fd, text, *place) < text.len)
+            return false;
+        if (place != NULL)
+            *place += (int64_t)text.len;
+        journal_reader_advance(reader, text.len);
+    }
+    return true;
+}
+
+static bool aof_differences_repeat(struct aof *aof, const struct aof_difference *difference,
+    struct journal_reader *reader, int64_t *place)
+{
+    int fd = aof->writer.fd;
+    struct bytes text = bytes_of(difference->annotation);
+    if (!aof_differences_copy(fd, reader, difference->offset, place))
+        return false;
+    if (text.len == 0) {
+        const struct journal_substitute *substitute =
+            journal_next_substitute(aof->journal, difference->offset);
+        if (substitute == NULL || !aof_differences_copy(fd, reader, substitute->end, NULL))
+            return false;
+        text = (struct bytes){ substitute->text, substitute->len };
+    }
+    bool ok = aof_differences_write_at(fd, text, *place) == text.len;
+    *place += (int64_t)text.len;
+    return ok;
+}
+
+bool aof_differences_write_again(struct aof *aof)
+{
+    struct aof_writer *writer = &aof->writer;
+    int64_t kept = journal_reader_offset(writer->keeper), place = kept - writer->shift;
+    struct journal_reader *reader = journal_reader_open(aof->journal, kept, NULL, NULL);
+    bool ok = reader != NULL;
+    for (size_t i = 0; i < writer->difference_count; i++)
+        place -= writer->differences[i].more;
+    for (size_t i = 0; ok && i < writer->difference_count; i++)
+        ok = aof_differences_repeat(aof, &writer->differences[i], reader, &place);
+    ok = ok &&
+         aof_differences_copy(writer->fd, reader, journal_reader_offset(writer->reader), &place);
+    journal_reader_close(reader);
+    return ok;
+}
+
 /* Writes text in place of `replaced` bytes of the journal. False: it failed with errno. */
 static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t replaced)
 {
@@ -74,23 +143,20 @@ static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t re
     if (writer->difference_count == AOF_DIFFERENCES_MAX)
         aof_differences_drop_oldest(aof);
     int64_t offset = journal_reader_offset(writer->reader), place = offset - writer->shift;
-    for (size_t done = 0; done < text.len;) {
-        ssize_t written =
-            pwrite(writer->fd, text.data + done, text.len - done, place + (int64_t)done);
-        if (written < 0 && errno == EINTR)
-            continue;
-        if (written <= 0) {
-            int failure = written < 0 ? errno : ENOSPC;
-            if (done > 0 && ftruncate(writer->fd, place) != 0)
-                atomic_fetch_add(&aof->possible_losses, 1);
-            errno = failure;
-            return false;
-        }
-        done += (size_t)written;
+    size_t done = aof_differences_write_at(writer->fd, text, place);
+    if (done < text.len) {
+        int failure = errno;
+        if (done > 0 && ftruncate(writer->fd, place) != 0)
+            atomic_fetch_add(&aof->possible_losses, 1);
+        errno = failure;
+        return false;
     }
     int64_t more = (int64_t)text.len - replaced;
-    writer->differences[writer->difference_count++] =
-        (struct aof_difference){ .offset = offset, .more = more };
+    struct aof_difference *difference = &writer->differences[writer->difference_count++];
+    *difference = (struct aof_difference){ .offset = offset, .more = more };
+    if (replaced == 0)
+        snprintf(difference->annotation, sizeof difference->annotation, "%.*s", (int)text.len,
+            text.data);
     writer->shift -= more;
     return true;
 }

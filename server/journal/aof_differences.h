@@ -21,6 +21,7 @@ struct aof_difference {
     int64_t offset;
     int64_t more; /* extra bytes in the file compared with the journal; may be negative */
     bool is_position;
+    char annotation[JOURNAL_ID_LEN + 32]; /* the line; empty: it is a substitute of the journal */
 };
 
 /* Writes a timestamp if one is due and the reader is between two commands. False: writing failed
@@ -37,6 +38,9 @@ void aof_differences_write_end(struct aof *aof);
 /* Writes the substitute, which begins at the reader, and moves the reader past the bytes that it
  * replaces. False: as above, and the reader stays. */
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute);
+/* Writes everything between the keeper and the reader again, with the same bytes in the same
+ * places, so that the file is complete at every moment. False: writing failed. */
+bool aof_differences_write_again(struct aof *aof);
 /* The reader goes back to the offset: forgets the differences from there on, which will be written
  * again. True: there were some, so the file does not end where it should now. */
 bool aof_differences_take_back(struct aof_writer *writer, int64_t offset);

@@ -1,11 +1,10 @@
 /* The writer follows the journal like any reader, and writes the bytes into the increment in
- * batches, directly from the journal's memory. The journal offset determines the place in the file,
- * so to write bytes again the writer only goes back to an earlier offset.
+ * batches, directly from the journal's memory. The journal offset determines the place in the file.
  *
  * It has two readers. `reader` is at the next byte to write. `keeper` is at the last byte that is
  * known to be on disk, so the journal keeps everything in between. After a failed fsync the kernel
  * may drop pages that it could not write, and a second fsync would succeed; therefore the bytes
- * from the keeper on are written again. If there are too many to keep (everysec under heavy load),
+ * from the keeper on are written again, in place. If there are too many to keep (everysec under heavy load),
  * the file may have lost bytes, and a rewrite is due.
  *
  * If a write fails in the middle of a command, the file is truncated to the end of the last
@@ -179,13 +178,11 @@ static void aof_writer_sync_failed(struct aof *aof, int error)
     struct aof_writer *writer = &aof->writer;
     int64_t kept = journal_reader_offset(writer->keeper);
     aof_writer_fail(aof, &writer->sync_error, error, "sync");
-    if (kept > atomic_load(&aof->synced_offset))
+    if (!aof_differences_write_again(aof) || kept > atomic_load(&aof->synced_offset))
         atomic_fetch_add(&aof->possible_losses, 1);
-    aof_writer_step_back(aof, kept);
 }
 
-/* Takes the result of the fsync thread, if there is one. False: the fsync failed, and the reader
- * has been moved back. */
+/* Takes the result of the fsync thread, if there is one. False: the fsync failed. */
 static bool aof_writer_collect_sync(struct aof *aof, bool wait)
 {
     struct aof_writer *writer = &aof->writer;

@@ -75,7 +75,7 @@ Test(io_errors, do_not_leave_the_aof_off_after_a_full_sync)
     replicate(node);
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "err"));
     node_expect(node, "OK", "REPLICAOF NO ONE");
-    cr_expect_not_null(strstr(node_text(node, "SHUTDOWN"), "Errors trying to SHUTDOWN"));
+    cr_expect_not_null(strstr(node_text(node, "SHUTDOWN NOW"), "Errors trying to SHUTDOWN"));
     bad_host_change((struct bad_host){ 0 });
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "ok"));
     node_wait_aof_rewrite(node);
@@ -136,4 +136,17 @@ Test(io_errors, in_storing_a_snapshot_count_as_refused_writes, CASE_TEST)
     bad_host_change((struct bad_host){ 0 });
     wait_until(LIMIT_MS, node_info_is(node, "master_link_status", "up"));
     cr_expect_null(strstr(node_text(node, "INFO replication"), "master_writes_refused"));
+}
+
+/* The file has an annotation among the bytes that are written again after the failed fsync. */
+Test(io_errors, in_an_fsync_cut_nothing_from_the_append_only_file, CASE_TEST)
+{
+    struct node *node = start_node("appendonly yes\naof-timestamp-enabled yes\nappendfsync no\n");
+    node_expect(node, "OK", "SET new value");
+    bad_host_change((struct bad_host){ .failing = "fdatasync *" });
+    node_expect(node, "OK", "CONFIG SET appendfsync everysec");
+    wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "err"));
+    node_kill(node);
+    node_restart(node);
+    node_expect(node, "2", "EXISTS old new");
 }
