@@ -108,9 +108,9 @@ void primary_link_set_state(uint64_t generation, enum replication_state state)
             current.has_refused_writes = false;
             current.down_since_ms = 0;
             current.failure[0] = '\0';
-            current.last_io_ms = clock_unix_ms();
+            current.last_io_ms = clock_boot_ms();
         } else if (current.state == REPLICATION_CONNECTED) {
-            current.down_since_ms = clock_unix_ms();
+            current.down_since_ms = clock_boot_ms();
         }
         current.state = state;
     }
@@ -167,7 +167,7 @@ void primary_link_count_bytes(size_t received)
 {
     atomic_fetch_add_explicit(&bytes_received, received, memory_order_relaxed);
     pthread_mutex_lock(&mutex);
-    current.last_io_ms = clock_unix_ms();
+    current.last_io_ms = clock_boot_ms();
     pthread_mutex_unlock(&mutex);
 }
 
@@ -176,6 +176,6 @@ void primary_link_set_sync_progress(int64_t total, int64_t read)
     pthread_mutex_lock(&mutex);
     current.sync_total = total;
     current.sync_read = read;
-    current.sync_io_ms = clock_unix_ms();
+    current.sync_io_ms = clock_boot_ms();
     pthread_mutex_unlock(&mutex);
 }

@@ -14,8 +14,8 @@ enum primary_link_succession {
 
 struct primary_link_status {
     enum replication_state state;
-    int64_t last_io_ms;    /* Unix time of the last byte from the primary; 0: none */
-    int64_t down_since_ms; /* Unix time; 0: it is up, or never was */
+    int64_t last_io_ms;    /* clock_boot_ms() of the last byte from the primary; 0: none */
+    int64_t down_since_ms; /* likewise; 0: it is up, or never was */
     bool ever_connected;
     /* Since it last connected, this replica has failed to apply a command, or to store or read a
      * snapshot. */
@@ -26,7 +26,7 @@ struct primary_link_status {
     bool info_refused;    /* by the primary, when this replica last connected */
     char failure[512];    /* why the connection is down; empty: no failure is known */
     /* The full sync that is under way: bytes of the snapshot (0: not known), bytes received, and
-     * the Unix time of the last ones. */
+     * the clock_boot_ms() of the last ones. */
     int64_t sync_total, sync_read, sync_io_ms;
 };
 struct primary_link_status primary_link_status(void); /* a copy */

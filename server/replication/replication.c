@@ -116,12 +116,12 @@ struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
     struct primary_link_status link = primary_link_status();
-    int64_t now = clock_unix_ms();
+    int64_t now = clock_boot_ms();
     bool link_up = status.state == REPLICATION_CONNECTED;
     int64_t age = -1;
     if (link_up)
         age = now - status.last_io_ms;
-    else if (status.ever_connected)
+    else if (status.ever_connected && !link.has_refused_writes)
         age = now - status.down_since_ms;
     struct aof *aof = persistence_aof();
     bool aof_fails = aof_errno(aof) != 0 || aof_lacks_data(aof);

@@ -63,8 +63,8 @@ struct replication_status {
      * data_set_provisional(). */
     bool has_data;
     int64_t offset;         /* written or processed; 0 without has_data */
-    int64_t last_io_ms;     /* Unix time of the last byte from the primary; 0: none */
-    int64_t down_since_ms;  /* Unix time when the connection was lost; 0: it is up, or never was */
+    int64_t last_io_ms;     /* clock_boot_ms() of the last byte from the primary; 0: none */
+    int64_t down_since_ms;  /* likewise, of the loss of the connection; 0: it is up, or never was */
     bool ever_connected;    /* since this target was set */
     bool primary_lost_data; /* see lost_data.h */
 };

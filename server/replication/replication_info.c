@@ -44,10 +44,9 @@ static struct replica_status *replication_info_list_replicas(size_t *count)
     return replicas;
 }
 
-static long long replication_info_seconds_since(int64_t unix_ms)
+static long long replication_info_seconds_since(int64_t boot_ms)
 {
-    int64_t now = clock_unix_ms();
-    return now > unix_ms ? (long long)((now - unix_ms) / 1000) : 0;
+    return (long long)((clock_boot_ms() - boot_ms) / 1000);
 }
 
 static void replication_info_add_sync(struct buffer *out, const struct primary_link_status *link)
@@ -69,7 +68,7 @@ static void replication_info_add_link(struct buffer *out, const struct primary_t
          syncs = link.state == REPLICATION_SYNC;
     long long offset = (long long)replication_status().offset;
     if (link.state == REPLICATION_CONNECTED)
-        link.down_since_ms = clock_unix_ms(); /* printed only if is_leaving */
+        link.down_since_ms = clock_boot_ms(); /* printed only if is_leaving */
     buffer_printf(out, "master_host:%s\r\nmaster_port:%d\r\nmaster_link_status:%s\r\n",
         target->host, target->port, up ? "up" : "down");
     buffer_printf(out, "master_last_io_seconds_ago:%lld\r\nmaster_sync_in_progress:%d\r\n",
