@@ -240,20 +240,6 @@ static bool election_awaits_disk(
     return true;
 }
 
-static bool election_has_outdated_sibling(const struct cluster *cluster, uint64_t offset)
-{
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
-        const struct cluster_node *node = cluster->nodes.items[i];
-        if (election_is_sibling(cluster, node) && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
-            node->offset > 0 && node->offset < offset &&
-            !heartbeat_may_explain((int64_t)(offset - node->offset)))
-            return true;
-    }
-    return false;
-}
-
-/* A replica that has refused writes is certain to lack some. It stands only if a sibling with even
- * less data could win otherwise. */
 static bool election_is_data_fresh(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -262,9 +248,6 @@ static bool election_is_data_fresh(
     if (config->replica_validity_factor == 0 || election_is_manual(cluster) ||
         replication->primary_lost_data)
         return true;
-    if (replication->has_refused_writes &&
-        !election_has_outdated_sibling(cluster, replication->offset))
-        return false;
     if (age > config->node_timeout)
         age -= config->node_timeout;
     return age >= 0 &&
@@ -461,8 +444,7 @@ static bool election_awaits_uninformed_sibling(
 static const char *election_await_newer_node(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
-    if ((replication->age >= 0 && !replication->has_refused_writes) ||
-        election_is_urgent(cluster, replication))
+    if (replication->age >= 0 || election_is_urgent(cluster, replication))
         return NULL;
     if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))
         return "Waiting for a restarted node that has newer data.";
@@ -496,20 +478,30 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     return true;
 }
 
+static void election_tell(struct cluster *cluster, struct cluster_node *node, uint8_t flags)
+{
+    if (link_get_peer(node) != LINK_PEER_OTHER)
+        outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION | flags);
+}
+
+static void election_tell_outdated_siblings(struct cluster *cluster, uint64_t offset, uint8_t flags)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node->primary == cluster->myself->primary && node->offset < offset)
+            election_tell(cluster, node, flags);
+    }
+}
+
 /* Tells the shard that this replica is about to ask for votes. A restarted primary then doesn't
  * serve clients, and siblings with less data than `offset` wait. Only slotd understands this. */
 static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t flags)
 {
-    const struct cluster_node *primary = cluster->myself->primary;
     if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
         return;
     cluster->election.last_request = cluster->now;
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
-        struct cluster_node *node = cluster->nodes.items[i];
-        if ((node == primary || (node->primary == primary && node->offset < offset)) &&
-            link_get_peer(node) != LINK_PEER_OTHER)
-            outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION | flags);
-    }
+    election_tell(cluster, cluster->myself->primary, flags);
+    election_tell_outdated_siblings(cluster, offset, flags);
 }
 
 /* A sibling that has started after the FAIL would notice it only after a node timeout, long after
@@ -543,6 +535,18 @@ static void election_await_snapshot(
         election_log_reason(cluster, "This replica is loading a snapshot of its master.");
     cluster->election.snapshot_offset = replication->snapshot_offset;
     election_announce(cluster, replication->snapshot_offset, MESSAGE_LOADING);
+}
+
+/* A replica that has refused writes is certain to lack some, so it doesn't stand. Siblings with
+ * even less data must not win instead: they wait as they would for a load. */
+static void election_hold_siblings(struct cluster *cluster, uint64_t offset)
+{
+    election_log_reason(cluster, "This replica has failed to apply writes of its master. Start the "
+                                 "master again, or see slotctl check.");
+    if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+        return;
+    cluster->election.last_request = cluster->now;
+    election_tell_outdated_siblings(cluster, offset, MESSAGE_LOADING);
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -589,8 +593,7 @@ void election_take_over(struct cluster *cluster)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.owner[slot] == old && !slot_set_has(&cluster->slots.unclaimed, slot))
             ownership_assign(cluster, slot, cluster->myself);
-    ownership_mark_foreign_keys(
-        cluster, link.age >= 0 && !link.has_refused_writes && !link.primary_lost_data);
+    ownership_mark_foreign_keys(cluster, link.age >= 0 && !link.primary_lost_data);
     if (link.primary_lost_data)
         ownership_close_empty_leftovers(cluster);
     outgoing_pong_to_all_before(cluster, old);
@@ -673,6 +676,10 @@ void election_check(struct cluster *cluster)
             "without keys. If the master is lost for good, promote a replica that has its data; "
             "slotctl check shows which. CLUSTER FAILOVER TAKEOVER on this node would leave the "
             "whole shard with only the keys that are here (see DBSIZE).");
+        return;
+    }
+    if (!election_is_data_fresh(cluster, &replication) && replication.has_refused_writes) {
+        election_hold_siblings(cluster, replication.offset);
         return;
     }
     if (!election_is_data_fresh(cluster, &replication)) {

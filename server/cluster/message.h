@@ -37,8 +37,8 @@ enum message_flag { /* the message flags of the header */
     MESSAGE_HAS_WRITE_EPOCH = 16,
     /* MFSTART of a primary: its disk has failed (withdrawal.c). */
     MESSAGE_DISK_FAILED = 32,
-    /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot (election.c). MODULE:
-     * the payload is a struct message_loading. */
+    /* AUTH_REQUEST with NO_ELECTION: the replica is loading a snapshot, or has refused writes
+     * (election.c). MODULE: the payload is a struct message_loading. */
     MESSAGE_LOADING = 32,
     /* PING, PONG, MEET: the sender understands envelopes and brief gossip (links.c). */
     MESSAGE_COMPACT = 64,

@@ -423,7 +423,7 @@ static void disconnect_replica(struct node *replica, struct node *primary)
     node_expect(replica, "1", "CLIENT KILL TYPE master");
 }
 
-Test(last_copy_replica, replica_that_has_refused_a_write_goes_before_an_outdated_one, CASE_TEST)
+Test(last_copy_replica, replica_that_has_refused_a_write_holds_back_an_outdated_one, CASE_TEST)
 {
     struct cluster *cluster = cluster_start_nodes(
         3, 2, "repl-diskless-sync-delay 0\ncluster-replica-validity-factor 100\n");
@@ -440,8 +440,10 @@ Test(last_copy_replica, replica_that_has_refused_a_write_goes_before_an_outdated
     node_expect(primary, "1", "MOVE {b}old 1");
     wait_until(20000, node_info_is(newer, "master_writes_refused", "1"));
     node_kill(primary);
-    wait_until(20000, node_has_role(newer, "master") || node_has_role(older, "master"));
-    cr_expect(node_has_role(newer, "master"));
+    wait_until(20000, node_log_has(older, "Waiting for another replica"));
+    assert_for(5000, node_has_role(newer, "slave") && node_has_role(older, "slave"));
+    node_expect(newer, "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(20000, node_has_role(newer, "master"));
 }
 
 /* Returns the replica while it is checking a snapshot of its primary, which is down. */
@@ -805,7 +807,7 @@ Test(last_copy_replica, replica_that_has_given_up_is_not_elected, LONG_TEST)
     node_expect(primary, "1", "VADD {b}vectors VALUES 2 1 2 element");
     wait_until(20000, node_log_has(replica, "Replication has stopped"));
     node_kill(primary);
-    wait_until(20000, node_log_has(replica, "for longer than allowed"));
+    wait_until(20000, node_log_has(replica, "has failed to apply writes"));
     cr_expect_eq(node_info_number(replica, "master_writes_refused"), 1);
     node_expect(replica, "OK", "CLUSTER FAILOVER FORCE");
     wait_until(20000, node_has_role(replica, "master"));
@@ -927,4 +929,16 @@ Test(last_copy_replica, replica_of_a_primary_without_an_address_keeps_its_keys, 
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, strcmp(node_try(replica, "SET new value"), "OK") == 0);
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + 1);
+}
+
+Test(last_copy_replica, replica_is_elected_although_its_clock_has_jumped, CASE_TEST)
+{
+    bad_host_begin((struct bad_host){ 0 });
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    bad_host_end();
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(primary);
+    bad_host_change((struct bad_host){ .clock_ahead_s = 3600 });
+    wait_until(20000, node_has_role(replica, "master"));
 }
