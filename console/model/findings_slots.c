@@ -150,18 +150,29 @@ static void findings_advise_successor(
         finding_node_name(model, primary).text, command);
 }
 
+/* The other replicas, and the files of the primary, may have writes that the successor has
+ * missed. */
 static void findings_advise_unaccepted(
     struct finding *finding, const struct model *model, int primary, int successor)
 {
+    struct recovery_holder holders[RECOVERY_OTHERS_MAX] = { { primary, RECOVERY_ON_DISK, false } };
+    unsigned count = 1;
+    for (int i = 0; i < (int)model->node_count && count < RECOVERY_OTHERS_MAX; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node_id_equal(&node->primary, &model->nodes[primary]->id))
+            holders[count++] = (struct recovery_holder){ i,
+                model_node_responds(node) ? RECOVERY_IN_MEMORY : RECOVERY_ON_DISK, false };
+    }
     struct format keys;
-    struct finding_text name = finding_node_name(model, successor),
-                        old = finding_node_name(model, primary);
+    struct finding_text old = finding_node_name(model, primary);
     finding_advise(finding,
-        "%s has taken over with %s, but the other nodes don't accept that, because its config "
-        "epoch is older than that of %s. Don't start %s yet: it would replace these keys. Copy its "
-        "files, which may have later writes, and run %s exec CLUSTER BUMPEPOCH. Then run slotctl "
-        "check again",
-        name.text, format_keys(&keys, model->nodes[successor]->figures.keys), old.text, old.text,
+        "don't start %s yet, because that would replace the keys of %s, which has taken over with "
+        "%s. The other nodes don't accept it, because its config epoch is too old. First %s (if a "
+        "copy has newer values, use --replace, which undoes later changes). Then run %s exec "
+        "CLUSTER BUMPEPOCH, restore those keys, and run slotctl check again",
+        old.text, finding_node_name(model, successor).text,
+        format_keys(&keys, model->nodes[successor]->figures.keys),
+        recovery_backup_describe(model, holders, count).text,
         finding_command(model, model->nodes[successor]).text);
 }
 

@@ -296,6 +296,12 @@ bool guard_check_take_over(
                                                                                  : "takeover");
     if (!guard_check_capacity(model, request, &recovery, error))
         return false;
+    int unaccepted = recovery_find_unaccepted_successor(model, primary);
+    if (unaccepted != MODEL_NOBODY && !request->accepts_loss)
+        return error_set(error,
+            "%s has already taken over, although the other nodes don't accept it, and its writes "
+            "would be lost. See slotctl check. To proceed anyway, add --accept-loss",
+            finding_node_name(model, unaccepted).text);
     int rival = majority_find_cut_off_replica(model, primary);
     return request->accepts_loss || rival == MODEL_NOBODY ||
            error_set(error, "%s. Then run slotctl failover %s --takeover --accept-loss",

@@ -252,6 +252,12 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 plan, "Another replica may have been elected, and would lose its writes.");
             plan_note(plan, "warning: %s", majority_describe_rival(model, rival).text);
         }
+        int unaccepted = recovery_find_unaccepted_successor(model, primary);
+        if (unaccepted != MODEL_NOBODY) {
+            plan_add_loss(plan, "Another replica has taken over, and will lose its writes.");
+            plan_note(plan, "warning: all writes to %s since it has taken over will be lost",
+                finding_node_name(model, unaccepted).text);
+        }
         if (recovery_find_unreadable(model, replica) != MODEL_NOBODY)
             plan_note(plan,
                 "warning: the key counts of %s and %s can't be compared, so any keys that the "
@@ -266,7 +272,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         plan->steps[0].accepts_loss =
             accepts_loss &&
-            (endangers || is_replaced || rival != MODEL_NOBODY ||
+            (endangers || is_replaced || rival != MODEL_NOBODY || unaccepted != MODEL_NOBODY ||
                 !guard_check_other_members(model, replica, primary, &first) ||
                 recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =

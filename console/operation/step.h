@@ -155,8 +155,6 @@ struct operation {
 
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
     struct key_comparison comparison; /* before a failover */
-    int64_t
-        election_at; /* before a failover: when the replica can be elected anew; 0: not examined */
     bool checks_for_script; /* after a failover: the old primary is a reachable Redis or Valkey */
 
     struct operation_report report;

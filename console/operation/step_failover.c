@@ -165,8 +165,8 @@ static void step_failover_on_role(
     } else if (waited >= LIMIT_MS) {
         step_failover_fail(
             operation, "the majority of primaries didn't vote for it, or the primary refused or "
-                       "didn't answer in time; see their logs. Redis also refuses an election for "
-                       "up to four node timeouts after the previous one in that shard");
+                       "didn't answer in time; see their logs. On Redis, wait four node timeouts "
+                       "before you try again, or the next attempt can fail, too, or lose writes");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -481,34 +481,25 @@ static void step_failover_exclude_moves(struct operation *operation)
  * A node that reuses its votes takes over with the config epoch of that election. The old primary
  * has a newer one, so it gets the slots back, and the writes in between are lost. CLUSTER BUMPEPOCH
  * is no remedy: the node could then win from a minority partition. No server reports when the
- * election was, but it was before the node became a replica. */
+ * election was, but one that succeeded was before the node became a replica. */
 
-static void step_failover_await_election(struct operation *operation)
-{
-    if (operation->cancelling)
-        step_end_cancelled(operation);
-    else if (client_now() < operation->election_at)
-        step_later(operation, REFUSED_MS, step_failover_await_election);
-    else
-        step_failover(operation);
-}
-
+/* context: the seconds until its previous election, if there was one, has expired. */
 static void step_failover_on_cluster_info(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct bytes info;
     struct format left;
+    char why[200];
     if (error != NULL || !reply_text(reply, &info) ||
         reply_field_number(info, "cluster_stats_messages_auth-ack_received", 0) == 0) {
         step_failover_exclude_moves(operation);
         return;
     }
-    step_log(operation,
-        "waiting for %s: %s may have been elected recently, and could lose writes if it took over "
-        "again within four node timeouts",
-        format_duration(&left, operation->election_at - client_now()),
-        step_node_name(operation, node));
-    step_failover_await_election(operation);
+    snprintf(why, sizeof why,
+        "it may have been elected recently, and Redis can lose writes if a node takes over twice "
+        "within four node timeouts. Try again in %s",
+        format_duration(&left, (int64_t)(uintptr_t)context * 1000));
+    step_failover_fail(operation, why);
 }
 
 /* How many milliseconds ago the connection to the primary was made, at least; -1: there is none. */
@@ -535,18 +526,16 @@ static void step_failover_check_election(
     enum { DEFAULT_TIMEOUT_MS = 15000, LEAST_TIMEOUT_MS = 1000, TIMEOUTS = 4 };
     const struct model_node *replica = step_node_in_model(operation, node);
     int64_t age = step_failover_find_link_age(clients), left = 0;
-    if (operation->election_at == 0 && age >= 0 && replica != NULL &&
-        model_node_reuses_votes(replica)) {
+    if (age >= 0 && replica != NULL && model_node_reuses_votes(replica)) {
         int64_t timeout =
             setting_number(&replica->settings, SETTING_NODE_TIMEOUT, DEFAULT_TIMEOUT_MS);
         left = TIMEOUTS * MIN(MAX(timeout, LEAST_TIMEOUT_MS), INT32_MAX) - age;
     }
-    if (left <= 0) {
+    if (left > 0)
+        step_ask_words(operation, node, step_failover_on_cluster_info,
+            (void *)(uintptr_t)(left / 1000 + 1), "CLUSTER", "INFO", NULL);
+    else
         step_failover_exclude_moves(operation);
-        return;
-    }
-    operation->election_at = client_now() + left;
-    step_ask_words(operation, node, step_failover_on_cluster_info, NULL, "CLUSTER", "INFO", NULL);
 }
 
 static void step_failover_on_clients(

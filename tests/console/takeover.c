@@ -779,8 +779,10 @@ Test(console_takeover, redis_node_stays_primary_after_its_second_failover, CASE_
     for (int i = 0; i < 3; i++) {
         struct node *next = i % 2 == 0 ? replica : primary, *old = i % 2 == 0 ? primary : replica;
         wait_until(20000, node_in_sync(next, old));
-        cr_assert_eq(slotctl("-p %d --yes failover %d", node_port(old), node_port(next)), 0, "%s",
-            slotctl_output);
+        const char *failover =
+            scratch_printf("-p %d --yes failover %d", node_port(old), node_port(next));
+        wait_until(40000, slotctl("%s", failover) == 0 || !slotctl_printed("Try again in"));
+        cr_assert(slotctl_printed("nodes agree after"), "%s", slotctl_output);
         wait_until(20000, node_has_role(old, "slave") && node_has_role(next, "master"));
     }
 }
@@ -806,7 +808,7 @@ Test(console_takeover, redis_successor_with_an_old_epoch_keeps_its_keys, CASE_TE
     wait_until(20000, node_has_role(replica, "master"));
     wait_until(40000,
         (slotctl("-p %d check", node_port(other)), slotctl_printed("exec CLUSTER BUMPEPOCH")));
-    cr_expect(slotctl_printed("Don't start") && !slotctl_printed("fix slots-claimed-twice"), "%s",
+    cr_expect(slotctl_printed("don't start") && !slotctl_printed("fix slots-claimed-twice"), "%s",
         slotctl_output);
     cr_assert_eq(
         slotctl("-p %d --yes exec CLUSTER BUMPEPOCH", node_port(replica)), 0, "%s", slotctl_output);
