@@ -316,9 +316,15 @@ struct gate *aof_gate(const struct aof *aof)
     return aof->gate;
 }
 
+bool aof_needs_rewrite(const struct aof *aof)
+{
+    return atomic_load(&aof->first_rewrite) ||
+           atomic_load(&aof->possible_losses) != atomic_load(&aof->repaired_losses);
+}
+
 int64_t aof_synced_offset(const struct aof *aof)
 {
-    if (!aof_is_on(aof) || atomic_load_explicit(&aof->first_rewrite, memory_order_acquire))
+    if (!aof_is_on(aof) || aof_needs_rewrite(aof))
         return -1;
     return atomic_load(&aof->synced_offset);
 }
@@ -337,8 +343,10 @@ bool aof_lacks_data(const struct aof *aof)
 {
     if (!aof_is_on(aof))
         return atomic_load(&aof->restart_failed);
-    if (!atomic_load(&aof->first_rewrite))
+    if (!aof_needs_rewrite(aof))
         return false;
+    if (!atomic_load(&aof->first_rewrite) && atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS)
+        return true;
     pthread_mutex_t *mutex = (pthread_mutex_t *)&aof->mutex;
     pthread_mutex_lock(mutex);
     bool failed = aof->rewrite_failures > 0;

@@ -146,14 +146,16 @@ struct gate *aof_reply_gate(const struct aof *aof);
 /* The gate has one follower: the fsync. WAITAOF counts it as the local one. */
 struct gate *aof_gate(const struct aof *aof);
 /* The journal offset up to which the files hold the data and are fsynced; -1 if they do not hold
- * it: the AOF is off, or its first rewrite has not finished. Any thread. */
+ * it: the AOF is off, or see aof_needs_rewrite. Any thread. */
 int64_t aof_synced_offset(const struct aof *aof);
 /* 0, or the errno of a write or fsync that failed. Writes get -MISCONF then. The writer tries again
  * each second, and sets 0 when the disk works again. One relaxed load. */
 int aof_errno(const struct aof *aof);
-/* Whether the files lack the data because the first rewrite since aof_start_with_rewrite has
- * failed. A kill would undo all writes since then, so clients must not write until it has
- * succeeded. */
+/* Whether only a rewrite can make the files complete: there has been none since
+ * aof_start_with_rewrite, or bytes that a failed fsync may have lost could not be written again. */
+bool aof_needs_rewrite(const struct aof *aof);
+/* Whether that rewrite has failed; with appendfsync always, a possible loss of bytes is enough. A
+ * kill would undo all further writes, so clients must not write until a rewrite has succeeded. */
 bool aof_lacks_data(const struct aof *aof);
 /* Records whether the AOF is off although it should be on. It then lacks data, too. */
 void aof_set_restart_failed(struct aof *aof, bool has_failed);

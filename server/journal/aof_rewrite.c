@@ -341,7 +341,7 @@ static void aof_rewrite_count_failure(struct aof *aof)
     int64_t pause = BACKOFF_MS;
     for (int i = 0; i < aof->rewrite_failures && i < BACKOFF_DOUBLINGS; i++)
         pause *= 2;
-    if (atomic_load(&aof->first_rewrite))
+    if (aof_needs_rewrite(aof))
         pause = FIRST_PAUSE_MS;
     aof->rewrite_failures++;
     aof->rewrite_not_before =
@@ -390,8 +390,7 @@ bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
 {
     if (!aof_rewrite_is_possible(aof))
         return false;
-    if (atomic_load(&aof->first_rewrite) ||
-        atomic_load(&aof->possible_losses) != atomic_load(&aof->repaired_losses))
+    if (aof_needs_rewrite(aof))
         return true;
     int64_t size = atomic_load(&aof->other_size) + atomic_load(&aof->file_size);
     int64_t base = atomic_load(&aof->base_size);

@@ -340,8 +340,12 @@ Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
     atomic_store(&sync_errno, 0);
     wait_until(WAIT_MS, aof_errno(test.aof) == 0);
     cr_expect(aof_rewrite_is_due(test.aof, 0, 0));
+    cr_expect_lt(aof_synced_offset(test.aof), 0);
+    aof_rewrite_fail_early(test.aof);
+    cr_expect(aof_lacks_data(test.aof));
+    wait_until(WAIT_MS, aof_rewrite_is_possible(test.aof));
     test_aof_rewrite(&test, 5);
-    cr_expect_not(aof_rewrite_is_due(test.aof, 0, 0));
+    cr_expect_not(aof_rewrite_is_due(test.aof, 0, 0) || aof_lacks_data(test.aof));
     test_aof_stop(&test);
     test_aof_expect(scratch_folder(), 15);
     buffer_free(&ping);
