@@ -156,7 +156,7 @@ static struct store *store; /* all data of the process */
 
 static void main_end_pauses(struct executor *executor, unsigned worker, unsigned workers)
 {
-    pause_tick(executor->now);
+    pause_tick(clock_boot_ms());
 }
 
 static bool main_start(struct error *error)

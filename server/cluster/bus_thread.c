@@ -345,7 +345,7 @@ static void bus_thread_lead_and_publish(const struct cluster_effect *effect)
 
 static void bus_thread_pause(const struct cluster_effect *effect)
 {
-    bus_thread.pause_until = effect->until;
+    bus_thread.pause_until = effect->until - bus_thread.unix_start + bus_thread.boot_start;
     bus_thread_try_to_pause();
 }
 

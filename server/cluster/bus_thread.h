@@ -19,7 +19,7 @@ struct cluster_hooks {
     bool (*follow)(
         const struct node_id *node, const struct address *address, enum primary_data data);
     bool (*lead)(void);              /* become a primary with the data that is here */
-    bool (*pause)(int64_t until_ms); /* stop writes of clients: none is under way now */
+    bool (*pause)(int64_t until_ms); /* like pause_try_begin for writes; true: none is under way */
     void (*unpause)(void);
     /* This node's primary has opened a new link, as it does after a restart, and has announced this
      * replication offset. */

@@ -34,7 +34,7 @@ static void client_pause_begin(void *arg)
     enum { AGAIN_MS = 5 }; /* background threads are scarce, so none waits for scripts */
     struct pause_order *order = arg;
     int64_t until_ms;
-    if (__builtin_add_overflow(clock_unix_ms(), order->length_ms, &until_ms))
+    if (__builtin_add_overflow(clock_boot_ms(), order->length_ms, &until_ms))
         until_ms = INT64_MAX;
     if (order->unpauses != atomic_load(&unpauses)) {
         pause_give_up(PAUSE_CLIENT);

@@ -559,7 +559,7 @@ static void worker_info_clients(struct buffer *out)
     }
     buffer_printf(out, "connected_clients:%zu\r\n", workers_client_count() - replicas);
     buffer_printf(out, "blocked_clients:%zu\r\n", async_reply_count() + waiting);
-    pause_append_info(out, clock_unix_ms());
+    pause_append_info(out, clock_boot_ms());
 }
 
 static void worker_info_stats(struct buffer *out)

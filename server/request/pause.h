@@ -15,7 +15,7 @@ enum pause_purpose {
     PAUSE_PURPOSES
 };
 
-/* writes_only: reads continue. until_ms: Unix time. An existing pause becomes longer or
+/* writes_only: reads continue. until_ms: see clock_boot_ms. An existing pause becomes longer or
  * stricter, never shorter. Waits for a moment without commands (turn_stop_all). */
 void pause_begin(enum pause_purpose purpose, bool writes_only, int64_t until_ms);
 /* The same for threads that must not wait: see turn_try_stop_all. False: call it again soon, or
@@ -32,7 +32,7 @@ bool pause_is_for(enum pause_purpose purpose);
  * CLIENT PAUSE. A shutdown calls pause_make_final when it has stopped waiting. */
 bool pause_stops_begun_writes(void);
 void pause_make_final(enum pause_purpose purpose);
-/* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
+/* Appends the fields of INFO about pauses, which are Valkey's. now_ms: like until_ms. */
 void pause_append_info(struct buffer *out, int64_t now_ms);
 /* Ends the pauses that have expired. Called about ten times per second. */
 void pause_tick(int64_t now_ms);

@@ -942,3 +942,19 @@ Test(last_copy_replica, replica_is_elected_although_its_clock_has_jumped, CASE_T
     bad_host_change((struct bad_host){ .clock_ahead_s = 3600 });
     wait_until(20000, node_has_role(replica, "master"));
 }
+
+/* Otherwise the primary would accept writes while its replica takes over. */
+Test(last_copy_replica, failover_pauses_writes_although_the_clock_has_jumped, CASE_TEST)
+{
+    bad_host_begin((struct bad_host){ 0 });
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    bad_host_end();
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    bad_host_change((struct bad_host){ .clock_ahead_s = 3600 });
+    node_pause(cluster->nodes[1]); /* so that the election doesn't end */
+    node_pause(cluster->nodes[2]);
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_log_has(replica, "Starting a failover election"));
+    assert_for(500, node_info_is(primary, "paused_actions", "write"));
+}
