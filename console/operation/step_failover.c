@@ -163,10 +163,10 @@ static void step_failover_on_role(
     } else if (waited >= LIMIT_MS && error != NULL) {
         step_failover_fail_undecided(operation, error);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail(
-            operation, "the majority of primaries didn't vote for it, or the primary refused or "
-                       "didn't answer in time; see their logs. On Redis, wait four node timeouts "
-                       "before you try again, or the next attempt can fail, too, or lose writes");
+        step_failover_fail(operation,
+            "the majority of primaries didn't vote for it, or the primary refused or "
+            "didn't answer in time; see their logs. On Redis, wait four node timeouts "
+            "before you try again, or the next attempt can fail, too, or lose writes");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -489,16 +489,22 @@ static void step_failover_on_cluster_info(
 {
     struct bytes info;
     struct format left;
-    char why[200];
+    char why[300];
     if (error != NULL || !reply_text(reply, &info) ||
         reply_field_number(info, "cluster_stats_messages_auth-ack_received", 0) == 0) {
         step_failover_exclude_moves(operation);
         return;
     }
+    const struct model_node *replica = step_node_in_model(operation, node);
+    bool knows_timeout =
+        replica != NULL && setting_number(&replica->settings, SETTING_NODE_TIMEOUT, 0) > 0;
     snprintf(why, sizeof why,
         "it may have been elected recently, and Redis can lose writes if a node takes over twice "
-        "within four node timeouts. Try again in %s",
-        format_duration(&left, (int64_t)(uintptr_t)context * 1000));
+        "within four node timeouts. Try again in %s%s",
+        format_duration(&left, (int64_t)(uintptr_t)context * 1000),
+        knows_timeout ? ""
+                      : ", or later if cluster-node-timeout is above its default: slotctl can't "
+                        "read that directive, and assumes 15 seconds");
     step_failover_fail(operation, why);
 }
 
