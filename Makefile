@@ -215,7 +215,7 @@ $(OUT_release)/tests/fault/guarantees: | $(OUT_release)/tests/synced_lengths.so
 $(OUT_release)/tests/large_recording: $(OUT_release)/obj/tests/tool/large_recording.o $(OUT_release)/tests/libconsole.a
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(CONSOLE_LIBS)
 $(OUT_release)/tests/console/tui_large: | $(OUT_release)/tests/large_recording
-$(addprefix $(OUT_release)/tests/,console/backup console/findings_load console/fix console/follow console/io_errors console/recovery fault/io_errors integration/atomic_migration integration/latency integration/restart integration/shutdown): | $(OUT_release)/tests/bad_host.so
+$(INTEGRATION_BIN) $(FAULT_BIN) $(CONSOLE_BIN): | $(OUT_release)/tests/bad_host.so
 
 $(foreach kind,integration fault interop console bench,$(eval $(call process_test,$(kind))))
 

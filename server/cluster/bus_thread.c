@@ -115,6 +115,11 @@ static bool bus_thread_is_changing_shard(void)
     return bus_thread.must_follow && bus_thread.primary_data == PRIMARY_DATA_OTHER;
 }
 
+static int64_t bus_thread_to_boot_ms(int64_t time)
+{
+    return time - bus_thread.unix_start + bus_thread.boot_start;
+}
+
 static void bus_thread_try_to_follow(void)
 {
     bus_thread.must_follow = !bus_thread.hooks->follow(
@@ -129,13 +134,11 @@ static void bus_thread_try_to_pause(void)
     cluster_writes_paused(bus_thread.cluster, true, bus_thread_now());
 }
 
-/* Workers compare the lease with the wall clock, which they read anyway. */
 static void bus_thread_report_lease(void)
 {
     int64_t end = cluster_lease_end(bus_thread.cluster);
-    if (end != INT64_MAX)
-        end += clock_unix_ms() - bus_thread_now();
-    bus_thread.hooks->lease(end, !cluster_is_ok(bus_thread.cluster));
+    bus_thread.hooks->lease(
+        end != INT64_MAX ? bus_thread_to_boot_ms(end) : end, !cluster_is_ok(bus_thread.cluster));
 }
 
 /* Has to come before a view that says "ok": a client that has read that must be served. */
@@ -345,7 +348,7 @@ static void bus_thread_lead_and_publish(const struct cluster_effect *effect)
 
 static void bus_thread_pause(const struct cluster_effect *effect)
 {
-    bus_thread.pause_until = effect->until - bus_thread.unix_start + bus_thread.boot_start;
+    bus_thread.pause_until = bus_thread_to_boot_ms(effect->until);
     bus_thread_try_to_pause();
 }
 

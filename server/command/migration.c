@@ -350,7 +350,7 @@ static void migration_go_on(void *arg)
     size_t name_count = ends_piece ? 0 : left < PIECE_KEYS ? left : PIECE_KEYS;
     turn_begin(executor->turn);
     executor_read_clock(executor);
-    write_lease_check(executor->now);
+    write_lease_check();
     bool deletes = migration_has_accepted(migration);
     bool is_paused =
         (deletes && pause_stops_begun_writes()) ||

@@ -116,7 +116,7 @@ static bool block_must_wait(struct executor *executor, struct block_waiter *wait
         .store = executor->store,
         .database = waiter->stand_in.database };
     call.session->executor = executor;
-    write_lease_check(executor->now);
+    write_lease_check();
     if (migrating_keys_any() && migrating_keys_block(&call))
         return true;
     if ((!executor->run.client || condition_all() & CONDITION_NO_LEASE) &&

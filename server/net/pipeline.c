@@ -389,7 +389,7 @@ void pipeline_run_ready(struct worker *worker)
     if (ready->count == 0)
         return;
     worker->executor->now = clock_unix_ms();
-    write_lease_check(worker->executor->now);
+    write_lease_check();
     worker->turn_offset = journal_offset(worker->executor->journal);
     worker->lease_losses = write_lease_losses();
     worker->executor->slow_us = 0;

@@ -8,7 +8,9 @@
  * elected so soon after it (lease.c, election.c). */
 enum { GRACE_MS = 100 };
 
-_Atomic int64_t write_lease_end = INT64_MAX;
+/* INT64_MAX: this node needs none (no cluster, a replica, or the cluster is down and refuses writes
+ * anyway). Written under the mutex. */
+static _Atomic int64_t write_lease_end = INT64_MAX;
 static atomic_uint losses;
 
 /* Keeps the condition and the end in agreement. */
@@ -18,7 +20,7 @@ static bool is_over_while_down; /* guarded by the mutex */
 void write_lease_set(int64_t end, bool is_down)
 {
     pthread_mutex_lock(&mutex);
-    int64_t now = clock_unix_ms();
+    int64_t now = clock_boot_ms();
     bool was_over = is_over_while_down;
     is_over_while_down = is_down && now - GRACE_MS > end;
     if (is_down)
@@ -31,12 +33,18 @@ void write_lease_set(int64_t end, bool is_down)
     pthread_mutex_unlock(&mutex);
 }
 
-void write_lease_stop_writes(int64_t now)
+bool write_lease_is_over(void)
 {
-    if (condition_all() & CONDITION_NO_LEASE)
+    int64_t end = atomic_load_explicit(&write_lease_end, memory_order_relaxed);
+    return end != INT64_MAX && clock_boot_ms() >= end;
+}
+
+void write_lease_check(void)
+{
+    if (!write_lease_is_over() || condition_all() & CONDITION_NO_LEASE)
         return;
     pthread_mutex_lock(&mutex);
-    if (now >= write_lease_end)
+    if (write_lease_is_over())
         condition_set(CONDITION_NO_LEASE, true);
     pthread_mutex_unlock(&mutex);
 }
@@ -49,6 +57,5 @@ unsigned write_lease_losses(void)
 bool write_lease_is_broken(unsigned before)
 {
     int64_t end = atomic_load_explicit(&write_lease_end, memory_order_relaxed);
-    return write_lease_losses() != before ||
-           (end != INT64_MAX && clock_unix_coarse_ms() > end + GRACE_MS);
+    return write_lease_losses() != before || (end != INT64_MAX && clock_boot_ms() > end + GRACE_MS);
 }

@@ -4,28 +4,20 @@
  * itself, before it runs requests and before it sends replies. While the lease is expired, writes
  * wait (CONDITION_NO_LEASE).
  *
- * All times are Unix times in ms. */
+ * All times are those of clock_boot_ms, so that a step of the wall clock extends no lease. */
 #ifndef SERVER_REQUEST_WRITE_LEASE_H
 #define SERVER_REQUEST_WRITE_LEASE_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* INT64_MAX: this node needs none (no cluster, a replica, or the cluster is down and refuses writes
- * anyway). Written by write_lease_set() only. */
-extern _Atomic int64_t write_lease_end;
-
-/* In the bus thread. While the cluster is down, writes are refused and need not wait. */
+/* In the bus thread. end: INT64_MAX if this node needs no lease. While the cluster is down, writes
+ * are refused and need not wait. */
 void write_lease_set(int64_t end, bool is_down);
 
 /* Before a worker runs requests: makes writes wait if the lease is over. Any thread. */
-void write_lease_stop_writes(int64_t now);
-static inline void write_lease_check(int64_t now)
-{
-    if (__builtin_expect(now >= atomic_load_explicit(&write_lease_end, memory_order_relaxed), 0))
-        write_lease_stop_writes(now);
-}
+void write_lease_check(void);
+bool write_lease_is_over(void); /* any thread */
 
 /* A number that changes when this node loses its slots, or finds the cluster down, after its lease
  * was over, and when the lease ends while the cluster is down. Any thread. */

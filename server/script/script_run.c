@@ -375,8 +375,8 @@ static void script_run_await_lease(struct script *script)
 {
     enum { POLL_MS = 5 };
     struct executor *executor = script->call->executor;
-    while (script->slow && script_state(&script->run) == SCRIPT_WRITING &&
-           clock_unix_ms() >= atomic_load(&write_lease_end) && suspension_is_possible(executor))
+    while (script->slow && script_state(&script->run) == SCRIPT_WRITING && write_lease_is_over() &&
+           suspension_is_possible(executor))
         suspension_sleep_for(executor, POLL_MS);
 }
 

@@ -21,11 +21,6 @@ int64_t clock_unix_ms(void)
     return clock_unix_us() / 1000;
 }
 
-int64_t clock_unix_coarse_ms(void)
-{
-    return clock_read_us(CLOCK_REALTIME_COARSE) / 1000;
-}
-
 int64_t clock_boot_ms(void)
 {
     return clock_read_us(CLOCK_BOOTTIME) / 1000;

@@ -7,7 +7,6 @@
 
 int64_t clock_unix_ms(void);
 int64_t clock_unix_us(void);
-int64_t clock_unix_coarse_ms(void); /* up to 10 ms behind, and cheaper */
 int64_t clock_monotonic_ms(void);
 int64_t clock_monotonic_us(void);
 int64_t clock_boot_ms(void); /* monotonic; keeps counting while the machine is suspended */

@@ -1,6 +1,7 @@
 /* A primary that was paused (SIGSTOP, a suspended machine) and replaced meanwhile acknowledges no
  * write when it wakes up, whichever servers the others are. Its replica has taken over, so such a
  * write would be lost. */
+#include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/hosts.h"
@@ -32,12 +33,16 @@ static int count_acknowledgements(struct raw *raw, int count)
  * the sockets of all workers. There is no other load: a reply that is just being sent when the
  * process stops would arrive after the pause, although its write ran in time.
  *
- * Bit i of `redis` makes node i a redis-server; node 0 is paused, and node 3 is its replica. */
-static void expect_no_write_after_pause(unsigned redis)
+ * Bit i of `redis` makes node i a redis-server; node 0 is paused, and node 3 is its replica. The
+ * wall clock is changed by step_s during the pause. */
+static void expect_no_write_after_pause(unsigned redis, int step_s)
 {
     enum { CLIENTS = 16, WRITES = 100 };
+    if (step_s != 0)
+        bad_host_begin((struct bad_host){ 0 });
     struct cluster *cluster = cluster_start_mixed(
         redis, 3, 1, "cluster-node-timeout 1000\nio-threads 4\nenable-debug-command yes\n");
+    bad_host_end();
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     const char *write = scratch_printf("SET {%s}key value\r\n", find_tag(cluster, primary));
     cluster_fill(cluster, "k", 30); /* an empty Redis replica would get no votes */
@@ -54,6 +59,8 @@ static void expect_no_write_after_pause(unsigned redis)
     for (int i = 0; i < CLIENTS * WRITES; i++)
         cr_assert(raw_send_text(clients[i % CLIENTS], write));
     wait_until(30000, node_has_role(replica, "master"));
+    if (step_s != 0)
+        bad_host_change((struct bad_host){ .clock_ahead_s = step_s });
     node_resume(primary);
     cr_expect(has_run || count_acknowledgements(running, 1) == 0);
     raw_close(running);
@@ -65,22 +72,27 @@ static void expect_no_write_after_pause(unsigned redis)
 
 Test(pause, replaced_primary_acknowledges_no_write)
 {
-    expect_no_write_after_pause(0);
+    expect_no_write_after_pause(0, 0);
+}
+
+Test(pause, its_clock_is_set_back, CASE_TEST)
+{
+    expect_no_write_after_pause(0, -3600);
 }
 
 Test(pause, the_others_are_redis, LONG_TEST)
 {
-    expect_no_write_after_pause(076);
+    expect_no_write_after_pause(076, 0);
 }
 
 Test(pause, its_replica_is_redis, LONG_TEST)
 {
-    expect_no_write_after_pause(010);
+    expect_no_write_after_pause(010, 0);
 }
 
 Test(pause, another_primary_is_redis, LONG_TEST)
 {
-    expect_no_write_after_pause(002);
+    expect_no_write_after_pause(002, 0);
 }
 
 /* A client waits for a list that MIGRATE is sending, and the target accepts it during the pause.
