@@ -59,10 +59,10 @@ static struct shutdown {
     unsigned number; /* distinguishes it from a later one, if it is aborted */
     unsigned flags;
     unsigned later_flags;   /* of a later SHUTDOWN NOSAVE, which count if a script is in the way */
-    int64_t patient_until;  /* Unix ms; after this, scripts that delay the pause are killed */
-    int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
-    int64_t paused_at;      /* Unix ms */
-    int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
+    int64_t patient_until;  /* monotonic ms; after this, scripts that delay the pause are killed */
+    int64_t deadline;       /* monotonic ms; 0: writes are not paused yet */
+    int64_t paused_at;      /* monotonic ms */
+    int64_t failover_until; /* monotonic ms; 0: no replica has been asked to take over */
     bool may_leave;         /* step 1 is done */
     enum save_state save;
     unsigned saves;            /* that have begun */
@@ -86,7 +86,7 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.deadline = shutdown_state.failover_until = 0;
         shutdown_state.may_leave = false;
         shutdown_state.patient_until =
-            clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
+            clock_monotonic_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.save = SAVE_NOT_BEGUN;
         shutdown_state.saves = 0;
     } else if (flags & SHUTDOWN_NOSAVE) {
@@ -146,8 +146,8 @@ static void shutdown_hand_over(struct cluster *cluster, int64_t now, void *numbe
     pthread_mutex_lock(&shutdown_mutex);
     int64_t began = shutdown_state.failover_until - CLUSTER_FAILOVER_TIMEOUT;
     if (shutdown_is_open((unsigned)(uintptr_t)number) &&
-        (!has_replicas || clock_unix_ms() - began >= ANNOUNCED_MS))
-        shutdown_state.failover_until = clock_unix_ms();
+        (!has_replicas || clock_monotonic_ms() - began >= ANNOUNCED_MS))
+        shutdown_state.failover_until = clock_monotonic_ms();
     pthread_mutex_unlock(&shutdown_mutex);
 }
 
@@ -158,10 +158,10 @@ static bool shutdown_waits_for_failover(const struct shutdown *now)
     if (now->failover_until == 0) {
         pthread_mutex_lock(&shutdown_mutex);
         if (shutdown_is_open(now->number))
-            shutdown_state.failover_until = clock_unix_ms() + CLUSTER_FAILOVER_TIMEOUT;
+            shutdown_state.failover_until = clock_monotonic_ms() + CLUSTER_FAILOVER_TIMEOUT;
         pthread_mutex_unlock(&shutdown_mutex);
     }
-    if (now->failover_until == 0 || clock_unix_ms() < now->failover_until) {
+    if (now->failover_until == 0 || clock_monotonic_ms() < now->failover_until) {
         bus_thread_post(shutdown_hand_over, NULL, (void *)(uintptr_t)now->number);
         return true;
     }
@@ -209,14 +209,14 @@ static bool shutdown_pause(struct shutdown *now)
     bool paused = now->flags & SHUTDOWN_NOSAVE
                       ? pause_try_begin_beside_scripts(PAUSE_SHUTDOWN, true, INT64_MAX)
                       : pause_try_begin(PAUSE_SHUTDOWN, true, INT64_MAX);
-    if (!paused && (now->flags & SHUTDOWN_NOW || clock_unix_ms() >= now->patient_until))
+    if (!paused && (now->flags & SHUTDOWN_NOW || clock_monotonic_ms() >= now->patient_until))
         shutdown_end_scripts(now);
     pthread_mutex_lock(&shutdown_mutex);
     bool open = shutdown_is_open(now->number);
     if (!open) {
         pause_end(PAUSE_SHUTDOWN);
     } else if (paused) {
-        now->paused_at = shutdown_state.paused_at = clock_unix_ms();
+        now->paused_at = shutdown_state.paused_at = clock_monotonic_ms();
         now->deadline = now->paused_at + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.deadline = now->deadline;
         slot_queue_join(&script_stop, &slot_queue_all);
@@ -335,7 +335,7 @@ static bool shutdown_is_aof_behind(void)
 static bool shutdown_has_time_for_aof(const struct shutdown *now)
 {
     enum { LEAST_MS = 10000 };
-    return !(now->flags & SHUTDOWN_FORCE) && clock_unix_ms() < now->paused_at + LEAST_MS;
+    return !(now->flags & SHUTDOWN_FORCE) && clock_monotonic_ms() < now->paused_at + LEAST_MS;
 }
 
 static bool shutdown_check_aof(const struct shutdown *now)
@@ -362,7 +362,7 @@ static void shutdown_retry_rewrite(void)
 static bool shutdown_waits_for_announcement(const struct shutdown *now)
 {
     return now->failover_until != 0 && !shutdown_has_slots() &&
-           llabs(clock_unix_ms() - now->paused_at) < ANNOUNCED_MS;
+           clock_monotonic_ms() - now->paused_at < ANNOUNCED_MS;
 }
 
 static void shutdown_save(const struct shutdown *now)
@@ -415,7 +415,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
         return;
     if (is_new)
         shutdown_retry_rewrite();
-    bool in_time = !(now.flags & SHUTDOWN_NOW) && executor->now < now.deadline;
+    bool in_time = !(now.flags & SHUTDOWN_NOW) && clock_monotonic_ms() < now.deadline;
     if ((in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_failing(&now))) ||
         (shutdown_is_aof_behind() && (in_time || shutdown_has_time_for_aof(&now))))
         return;
@@ -436,7 +436,7 @@ static void shutdown_append_info(struct buffer *out)
     pthread_mutex_lock(&shutdown_mutex);
     int64_t deadline = shutdown_state.asked ? shutdown_state.deadline : 0;
     pthread_mutex_unlock(&shutdown_mutex);
-    int64_t left = deadline - clock_unix_ms();
+    int64_t left = deadline - clock_monotonic_ms();
     if (deadline > 0)
         buffer_printf(out, "shutdown_in_milliseconds:%lld\r\n", (long long)(left > 0 ? left : 0));
 }

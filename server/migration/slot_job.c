@@ -257,11 +257,11 @@ bool slot_job_may_act(void)
 void slot_job_sleep(struct slot_job *job, int ms)
 {
     struct timespec until;
-    clock_gettime(CLOCK_REALTIME, &until);
+    clock_gettime(CLOCK_MONOTONIC, &until);
     int64_t ns = until.tv_nsec + (int64_t)ms * 1000000;
     until.tv_sec += ns / 1000000000;
     until.tv_nsec = ns % 1000000000;
-    sem_timedwait(&job->wake, &until);
+    sem_clockwait(&job->wake, CLOCK_MONOTONIC, &until);
 }
 
 /* ---- States ---- */

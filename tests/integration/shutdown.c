@@ -199,6 +199,21 @@ Test(shutdown, does_not_wait_for_a_replica_that_reads_nothing)
     raw_close(replica);
 }
 
+Test(shutdown, waits_for_its_replica_although_the_clock_jumps, CASE_TEST)
+{
+    bad_host_begin((struct bad_host){ 0 });
+    struct node *primary = node_start("shutdown-timeout 600\nrepl-diskless-sync-delay 0\n");
+    bad_host_end();
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_expect(primary, "OK", "SET key value");
+    kill(node_pid(primary), SIGTERM);
+    wait_until(20000, strstr(node_text(primary, "INFO"), "shutdown_in_milliseconds"));
+    bad_host_change((struct bad_host){ .clock_ahead_s = 3600 });
+    assert_for(500, node_info_number(primary, "shutdown_in_milliseconds") > 0);
+}
+
 Test(shutdown, does_not_wait_until_a_full_sync_is_loaded)
 {
     struct node *primary = node_start("enable-debug-command yes\nrepl-diskless-sync-delay 0\n");
