@@ -227,7 +227,8 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
     aof_sync_close(&aof->writer.sync);
     int failure = aof_errno(aof);
     atomic_store(&aof->on, false);
-    if (failure == 0 && !aof->lost_on_stop && !atomic_load(&aof->first_rewrite)) {
+    bool is_damaged = aof_needs_rewrite(aof) && !atomic_load(&aof->first_rewrite);
+    if (failure == 0 && !aof->lost_on_stop && !aof_needs_rewrite(aof)) {
         aof_writer_enter(aof);
         aof_differences_write_end(aof);
         aof_writer_leave(aof);
@@ -242,7 +243,8 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
         return error_set(error, "the latest writes are missing from the append-only file: %s",
             failure != 0 ? strerror(failure) : "writing them took too long");
     }
-    return true;
+    return !is_damaged || error_set(error, "the append-only file may be damaged because of a disk "
+                                           "error; check it with slotd-check-aof");
 }
 
 void aof_delete_history(struct aof *aof)

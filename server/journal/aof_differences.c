@@ -147,7 +147,7 @@ static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t re
     if (done < text.len) {
         int failure = errno;
         if (done > 0 && ftruncate(writer->fd, place) != 0)
-            atomic_fetch_add(&aof->possible_losses, 1);
+            aof_rewrite_note_loss(aof);
         errno = failure;
         return false;
     }

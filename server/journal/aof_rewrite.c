@@ -15,6 +15,7 @@
 #include "server/journal/aof_state.h"
 #include "server/sys/clock.h"
 #include "server/sys/latency_events.h"
+#include "server/sys/log.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -335,14 +336,29 @@ bool aof_rewrite_finish(struct aof *aof, struct error *error)
     return true;
 }
 
+void aof_rewrite_note_loss(struct aof *aof)
+{
+    if (!aof_needs_rewrite(aof)) {
+        log_write(LOG_WARNING, "The append-only file may be damaged, and will be rewritten. Don't "
+                               "kill this node until the rewrite has succeeded");
+        pthread_mutex_lock(&aof->mutex);
+        aof->rewrite_failures = 0; /* earlier ones must not delay the repair */
+        pthread_mutex_unlock(&aof->mutex);
+    }
+    atomic_fetch_add(&aof->possible_losses, 1);
+}
+
 /* Delays the next rewrite. aof->mutex is held. */
 static void aof_rewrite_count_failure(struct aof *aof)
 {
+    enum { QUICK_REPAIRS = 12 };
     int64_t pause = BACKOFF_MS;
     for (int i = 0; i < aof->rewrite_failures && i < BACKOFF_DOUBLINGS; i++)
         pause *= 2;
-    if (aof_needs_rewrite(aof))
+    if (atomic_load(&aof->first_rewrite))
         pause = FIRST_PAUSE_MS;
+    else if (aof_needs_rewrite(aof)) /* writes are refused, but each attempt adds an increment */
+        pause = aof->rewrite_failures < QUICK_REPAIRS ? FIRST_PAUSE_MS : BACKOFF_MS;
     aof->rewrite_failures++;
     aof->rewrite_not_before =
         clock_monotonic_ms() + (pause < BACKOFF_MAX_MS ? pause : BACKOFF_MAX_MS);

@@ -18,6 +18,8 @@ enum aof_rewrite_state {
 bool aof_rewrite_switch(struct aof *aof);
 /* Deletes the increment of an aborted first rewrite, if there is one. */
 void aof_rewrite_discard(struct aof *aof);
+/* The file may have lost bytes that can't be written again, so a rewrite is due. */
+void aof_rewrite_note_loss(struct aof *aof);
 
 /* Deletes the files of type history, unless they are to be kept. files_mutex is held. */
 void aof_rewrite_collect_history(struct aof *aof);

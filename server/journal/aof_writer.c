@@ -167,7 +167,7 @@ static bool aof_writer_step_back(struct aof *aof, int64_t offset)
     writer->boundary = writer->boundary < offset ? writer->boundary : offset;
     if (aof_differences_take_back(writer, offset) &&
         ftruncate(writer->fd, offset - writer->shift) != 0)
-        atomic_fetch_add(&aof->possible_losses, 1);
+        aof_rewrite_note_loss(aof);
     atomic_store(&aof->written_offset, offset);
     atomic_store(&aof->file_size, offset - writer->shift);
     return true;
@@ -179,7 +179,7 @@ static void aof_writer_sync_failed(struct aof *aof, int error)
     int64_t kept = journal_reader_offset(writer->keeper);
     aof_writer_fail(aof, &writer->sync_error, error, "sync");
     if (!aof_differences_write_again(aof) || kept > atomic_load(&aof->synced_offset))
-        atomic_fetch_add(&aof->possible_losses, 1);
+        aof_rewrite_note_loss(aof);
 }
 
 /* Takes the result of the fsync thread, if there is one. False: the fsync failed. */
@@ -406,7 +406,7 @@ static bool aof_writer_check_cut(struct aof *aof)
     if (!journal_reader_is_cut(writer->reader))
         return false;
     if (writer->write_error != ESTALE) {
-        atomic_fetch_add(&aof->possible_losses, 1);
+        aof_rewrite_note_loss(aof);
         aof_writer_fail(aof, &writer->write_error, ESTALE, "write all changes to");
     }
     return true;

@@ -427,7 +427,7 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "aof_rewrites:%lld\r\naof_rewrites_consecutive_failures:%d\r\n",
         (long long)info.rewrites, info.rewrite_failures);
     buffer_printf(out, "aof_last_write_status:%s\r\n",
-        info.last_write_ok && !aof_switch_has_failed() ? "ok" : "err");
+        info.last_write_ok && !aof_lacks_data(aof) ? "ok" : "err");
     if (condition_all() & CONDITION_LOADING)
         data_set_append_progress(out);
     if (!info.on)

@@ -3,6 +3,7 @@
  * and until a command is in it, no reply may be sent. */
 #include "common/resp.h"
 #include "server/journal/aof_state.h"
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/small_disk.h"
@@ -323,11 +324,12 @@ Test(aof_writer, differences_are_right_after_a_full_disk_without_fsyncs)
     fill_disk_with_differences(CONFIG_FSYNC_NO);
 }
 
-/* The journal does not keep this many bytes until the next fsync, so they can't be written
- * again. */
-Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
+/* An fsync fails for more bytes than the journal keeps, so they can't be written again. Afterwards,
+ * the disk works. */
+static struct test_aof lose_too_much(void)
 {
     struct test_aof test = test_aof_start(scratch_folder(), CONFIG_FSYNC_EVERYSEC);
+    aof_rewrite_fail_early(test.aof); /* its backoff doesn't delay the repair */
     atomic_store(&sync_errno, EIO);
     struct buffer ping = { 0 };
     buffer_reserve(&ping, 20 << 20);
@@ -339,6 +341,13 @@ Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
     cr_expect(aof_rewrite_is_due(test.aof, 0, 0));
     atomic_store(&sync_errno, 0);
     wait_until(WAIT_MS, aof_errno(test.aof) == 0);
+    buffer_free(&ping);
+    return test;
+}
+
+Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
+{
+    struct test_aof test = lose_too_much();
     cr_expect(aof_rewrite_is_due(test.aof, 0, 0));
     cr_expect_lt(aof_synced_offset(test.aof), 0);
     aof_rewrite_fail_early(test.aof);
@@ -348,7 +357,15 @@ Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
     cr_expect_not(aof_rewrite_is_due(test.aof, 0, 0) || aof_lacks_data(test.aof));
     test_aof_stop(&test);
     test_aof_expect(scratch_folder(), 15);
-    buffer_free(&ping);
+}
+
+Test(aof_writer, reports_possible_damage_when_it_stops, CASE_TEST)
+{
+    struct test_aof test = lose_too_much();
+    struct error error = { 0 };
+    cr_expect_not(aof_stop(test.aof, WAIT_MS, &error));
+    cr_expect_not_null(strstr(error.text, "may be damaged"), "%s", error.text);
+    test_aof_free(&test);
 }
 
 Test(aof_writer, a_slow_fsync_delays_no_write)
