@@ -13,6 +13,7 @@
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
+#include <unistd.h>
 
 enum {
     GROWTH_MS = 1500,   /* longer than status waits for rates, so that it sees no more than check */
@@ -178,8 +179,14 @@ void cli_findings_print(const struct cli *cli, const struct finding *finding)
     cli_print(cli, "%s%s%s%s: %s\n", finding->cause != NULL ? "    causes: " : "", color,
         findings_severity_text(finding->severity), color[0] != '\0' ? "\033[0m" : "",
         finding->text);
-    if (finding->advice[0] != '\0' && finding->cause == NULL)
-        cli_print(cli, "    repair: %s\n", finding->advice);
+    if (finding->cause != NULL)
+        return;
+    bool is_terminal = isatty(STDOUT_FILENO); /* a script gets the whole advice in one line */
+    struct bytes rest = bytes_of(finding->advice);
+    for (const char *label = "repair:"; rest.len > 0; label = "") {
+        struct bytes line = is_terminal ? finding_cut_sentence(&rest) : bytes_cut(&rest, '\0');
+        cli_print(cli, "    %-7s %.*s\n", label, (int)line.len, line.data);
+    }
 }
 
 void cli_findings_explain_outage(struct cli *cli)

@@ -49,6 +49,23 @@ void finding_advise(struct finding *finding, const char *format, ...)
     va_end(args);
 }
 
+struct bytes finding_cut_sentence(struct bytes *advice)
+{
+    const char *text = advice->data;
+    size_t len = advice->len, next = len;
+    int depth = 0;
+    for (size_t i = 0; i + 2 < advice->len && next == advice->len; i++) {
+        depth += (text[i] == '(') - (text[i] == ')');
+        if (depth <= 0 && text[i] == '.' && text[i + 1] == ' ' && text[i + 2] >= 'A' &&
+            text[i + 2] <= 'Z') {
+            len = i + 1;
+            next = i + 2;
+        }
+    }
+    *advice = (struct bytes){ text + next, advice->len - next };
+    return (struct bytes){ text, len };
+}
+
 const struct model_node *finding_entry(const struct model *model)
 {
     const struct model_node *entry = NULL;

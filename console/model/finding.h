@@ -4,6 +4,7 @@
 #define CONSOLE_MODEL_FINDING_H
 
 #include "common/address.h"
+#include "common/bytes.h"
 #include "common/node_id.h"
 #include "common/slot.h"
 #include "console/client/client.h"
@@ -119,6 +120,9 @@ void finding_set_slots(struct finding *finding, const struct slot_set *set); /* 
 /* Sets the advice to a sentence. */
 void finding_advise(struct finding *finding, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Removes the first sentence from the advice, and returns it. Long advice is easier to follow if
+ * each sentence begins a line. */
+struct bytes finding_cut_sentence(struct bytes *advice);
 /* Sets the repair, and sets the advice to the command that runs it. node: the repair's node, or
  * MODEL_NOBODY. Does nothing if no node can be reached. */
 void finding_set_repair(

@@ -1,5 +1,6 @@
 #include "console/model/recovery_text.h"
 
+#include "common/memory.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/clocks.h"
@@ -8,6 +9,8 @@
 #include "console/model/recovery_backup.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
+#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica)
@@ -659,13 +662,12 @@ static struct finding_text recovery_describe_newer_file(
     return text;
 }
 
-/* The replica has data, and the primary may come back with less. */
-static void recovery_advise_takeover(const struct model *model, int primary,
-    const struct recovery *recovery, const char *command, char *text, size_t size)
+/* Appends the exceptions to a takeover, and what to verify before it. */
+static size_t recovery_advise_before_takeover(const struct model *model, int primary,
+    const struct recovery *recovery, char *text, size_t len, size_t size)
 {
     struct finding_text name = finding_node_name(model, primary),
                         replica = finding_node_name(model, recovery->replica);
-    size_t len = 0;
     /* With a full copy, the takeover is safe whether or not the file is complete. */
     if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
         (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
@@ -695,10 +697,29 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         len += text_print(text + len, size - len,
             "make sure that %s isn't running, which slotctl can't verify from here, and ",
             name.text);
-    text_print(text + len, size - len,
-        "let %s take over before you start %s again: %s, and %s %s: %s", replica.text, name.text,
-        recovery_describe_copy(model, primary, recovery).text, name.text,
-        recovery_reason(model->nodes[primary], recovery).text, command);
+    return len;
+}
+
+/* The replica has data, and the primary may come back with less. `text` has the backups to make.
+ * Whoever reads only the first sentence must not start the primary. */
+static void recovery_advise_takeover(const struct model *model, int primary,
+    const struct recovery *recovery, const char *command, char *text, size_t size)
+{
+    struct finding_text name = finding_node_name(model, primary),
+                        replica = finding_node_name(model, recovery->replica),
+                        copy = recovery_describe_copy(model, primary, recovery),
+                        reason = recovery_reason(model->nodes[primary], recovery);
+    if (recovery_advise_before_takeover(model, primary, recovery, text, strlen(text), size) == 0) {
+        text_print(text, size, "let %s take over before you start %s again: %s, and %s %s: %s",
+            replica.text, name.text, copy.text, name.text, reason.text, command);
+        return;
+    }
+    char *steps = memory_copy_text(text);
+    text_print(text, size,
+        "don't start %s yet: %s, and %s %s. %c%slet %s take over before you start %s again: %s",
+        name.text, copy.text, name.text, reason.text, toupper((unsigned char)steps[0]), steps + 1,
+        replica.text, name.text, command);
+    free(steps);
 }
 
 /* A sentence for a shard in which several replicas may be running without answering; or "". */
@@ -861,6 +882,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     struct recovery_backup backup = recovery_backup_describe_all(model, primary, recovery);
     size_t len =
         text_print(text, size, "%s", recovery_advise_on_unreachable(model, primary, recovery).text);
+    text += len; /* not killing a node is more urgent than not starting one */
+    size -= len;
+    len = 0;
     if (recovery->drops_keys && recovery->copy != RECOVERY_NO_COPY)
         len += text_print(text + len, size - len, "%s. Then ",
             capacity_advise_on_promotion(model, recovery->replica).text);
@@ -869,22 +893,20 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     if (recovery->strays > 0)
         len += text_print(
             text + len, size - len, "%s. Then ", recovery_describe_strays(model, recovery).text);
-    text += len;
-    size -= len;
     if (recovery->copy == RECOVERY_NO_COPY)
-        recovery_advise_start(model, primary, recovery, text, size);
+        recovery_advise_start(model, primary, recovery, text + len, size - len);
     else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL &&
              (recovery->copy != RECOVERY_FULL_COPY ||
                  model->nodes[recovery->replica]->figures.keys == 0 ||
                  model->nodes[recovery->lost_replica]->last_seen.is_split))
-        text_print(text, size,
+        text_print(text + len, size - len,
             "%s: this replica may have more keys than %s. After that, run slotctl check again",
             recovery_describe_start(model, recovery->lost_replica).text,
             finding_node_name(model, recovery->replica).text);
     else if (recovery->takes_over)
         recovery_advise_takeover(model, primary, recovery, command, text, size);
     else
-        text_print(text, size,
+        text_print(text + len, size - len,
             "%s. If that is impossible, let its replica take over, which may lack the last writes "
             "(%s): %s",
             recovery_describe_start(model, primary).text,

@@ -144,6 +144,16 @@ static void action_add_sentence(
     choice_dialog_add_text(dialog, "%s%c%s%s", introduction, first, text + 1, ends ? "" : ".");
 }
 
+static void action_add_advice(struct choice_dialog *dialog, const char *advice)
+{
+    struct bytes rest = bytes_of(advice);
+    for (const char *label = "What to do: "; rest.len > 0; label = "") {
+        struct bytes sentence = finding_cut_sentence(&rest);
+        choice_dialog_add_text(dialog, "%s%.*s%s", label, (int)sentence.len, sentence.data,
+            sentence.data[sentence.len - 1] == '.' ? "" : ".");
+    }
+}
+
 /* Lists the problem's effects: a dead primary is one problem, not six. An effect on several nodes
  * is described only for the first. */
 static void action_add_effects(
@@ -236,14 +246,14 @@ static bool action_describe_problem(
     action_add_sentence(dialog, "", finding->text);
     action_add_sentence(dialog,
         "Effect on clients: ", finding->clients != NULL ? finding->clients : finding->row->clients);
-    action_add_effects(dialog, &model->findings, finding);
     if (finding->reason != NULL)
         action_add_sentence(dialog, "Cause: ", finding->reason->text);
     /* Advice that is only the command for the repair is offered as a choice instead. */
     if (finding->advice[0] != '\0' && !(repairable && strncmp(finding->advice, "slotctl ", 8) == 0))
-        action_add_sentence(dialog, "What to do: ", finding->advice);
+        action_add_advice(dialog, finding->advice);
     if (repairable && !safe && strstr(finding->advice, error.text) == NULL)
         action_add_sentence(dialog, "There is no safe repair: ", error.text);
+    action_add_effects(dialog, &model->findings, finding);
     return safe;
 }
 

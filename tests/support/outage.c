@@ -80,7 +80,10 @@ const char *outage_way_of(const char *advice)
 bool outage_is_backed_up(const char *advice, int port)
 {
     const char *start = strstr(advice, "repeat slotctl check. Otherwise, "),
-               *name = strstr(start != NULL ? start : advice, scratch_printf(" %d", port));
+               *warning = strstr(advice, "don't start 7001 yet: ");
+    if (warning != NULL)
+        start = strstr(warning, ". ");
+    const char *name = strstr(start != NULL ? start : advice, scratch_printf(" %d", port));
     return name != NULL && name < outage_way_of(advice);
 }
 
@@ -115,6 +118,11 @@ void outage_expect_no_loss(
     cr_expect_eq(
         recovery_find(model, primary, MODEL_NOBODY).copy, copy->kind, "%s", finding->advice);
     cr_expect_eq(outage_follow(finding->advice, disk, copy), most, "%s", finding->advice);
+    struct bytes rest = bytes_of(finding->advice), first = finding_cut_sentence(&rest);
+    const char *start = scratch_printf("%.*s", (int)first.len, first.data);
+    if (strstr(finding->advice, "take over before you start 7001 again") != NULL)
+        cr_expect(strstr(start, "don't ") == start || strstr(start, "before you start 7001"),
+            "the first sentence doesn't warn of a start: %s", finding->advice);
     bool fixes = plan_repair(model, finding, NULL, &plan, &error);
     if (fixes) {
         cr_expect_eq(copy->keys, most, "fix doesn't ask: %s", finding->advice);

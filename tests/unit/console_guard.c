@@ -95,7 +95,8 @@ Test(console_guard, evictions_need_consent_if_the_primary_is_lost)
     struct recovery recovery = recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY);
     char advice[1024];
     recovery_advise(model, fake_cluster_find(model, 7001), &recovery, "fix", advice, sizeof advice);
-    cr_expect_eq(strstr(advice, "raise the maxmemory of 7005 first"), advice, "%s", advice);
+    cr_expect_eq(
+        strstr(advice, ". Raise the maxmemory of 7005 first"), strstr(advice, ". "), "%s", advice);
 }
 
 Test(console_guard, valkey_deletes_keys_of_other_shards_only_with_consent)
@@ -572,7 +573,7 @@ Test(console_guard, the_rdb_file_of_a_primary_may_have_more_than_a_full_copy)
     struct error error;
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1], &outage_copies[0], 2, true);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
-    cr_expect_not_null(strstr(finding->advice, "copy the files of 7001"), "%s", finding->advice);
+    cr_expect_not_null(strstr(finding->advice, "Copy the files of 7001"), "%s", finding->advice);
     expect_plan_refused(plan_repair(model, finding, NULL, &plan, &error), &error,
         "copy the files of 7001, and don't start it before the takeover");
 }

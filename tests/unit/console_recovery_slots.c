@@ -181,3 +181,11 @@ Test(console_recovery_slots, a_successor_is_named_only_with_evidence)
     fake_cluster_say_keys(model, 7002, 16383, 1);
     cr_expect_not(has_successor(), "one stray key is no copy of a shard");
 }
+
+Test(console_recovery_slots, advice_is_cut_into_sentences)
+{
+    struct bytes rest = BYTES("copy dump.rdb (see 7001. It is down). Then run slotctl check");
+    cr_expect(bytes_is(finding_cut_sentence(&rest), "copy dump.rdb (see 7001. It is down)."));
+    cr_expect(bytes_is(finding_cut_sentence(&rest), "Then run slotctl check"));
+    cr_expect_eq(rest.len, 0);
+}
