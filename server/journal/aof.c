@@ -218,6 +218,11 @@ static void aof_request_stop(struct aof *aof, int limit_ms)
     pthread_mutex_unlock(&aof->mutex);
 }
 
+static bool aof_may_be_damaged(const struct aof *aof)
+{
+    return aof_needs_rewrite(aof) && !atomic_load(&aof->first_rewrite);
+}
+
 bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
 {
     if (!aof_is_on(aof))
@@ -227,7 +232,7 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
     aof_sync_close(&aof->writer.sync);
     int failure = aof_errno(aof);
     atomic_store(&aof->on, false);
-    bool is_damaged = aof_needs_rewrite(aof) && !atomic_load(&aof->first_rewrite);
+    bool is_damaged = aof_may_be_damaged(aof);
     if (failure == 0 && !aof->lost_on_stop && !aof_needs_rewrite(aof)) {
         aof_writer_enter(aof);
         aof_differences_write_end(aof);
@@ -336,6 +341,14 @@ int aof_errno(const struct aof *aof)
     return atomic_load_explicit(&aof->error, memory_order_relaxed);
 }
 
+int aof_reply_errno(const struct aof *aof)
+{
+    int error = aof_errno(aof);
+    return error == 0 && aof_may_be_damaged(aof) && atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS
+               ? EIO
+               : error;
+}
+
 void aof_set_restart_failed(struct aof *aof, bool has_failed)
 {
     atomic_store(&aof->restart_failed, has_failed);
@@ -347,7 +360,7 @@ bool aof_lacks_data(const struct aof *aof)
         return atomic_load(&aof->restart_failed);
     if (!aof_needs_rewrite(aof))
         return false;
-    if (!atomic_load(&aof->first_rewrite) && atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS)
+    if (aof_may_be_damaged(aof) && atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS)
         return true;
     pthread_mutex_t *mutex = (pthread_mutex_t *)&aof->mutex;
     pthread_mutex_lock(mutex);

@@ -151,6 +151,9 @@ int64_t aof_synced_offset(const struct aof *aof);
 /* 0, or the errno of a write or fsync that failed. Writes get -MISCONF then. The writer tries again
  * each second, and sets 0 when the disk works again. One relaxed load. */
 int aof_errno(const struct aof *aof);
+/* 0, or why the reply gate doesn't advance: aof_errno, or EIO while a file that may be damaged
+ * awaits its rewrite under appendfsync always. Any thread. */
+int aof_reply_errno(const struct aof *aof);
 /* Whether only a rewrite can make the files complete: there has been none since
  * aof_start_with_rewrite, or bytes that a failed fsync may have lost could not be written again. */
 bool aof_needs_rewrite(const struct aof *aof);

@@ -277,12 +277,14 @@ static void aof_rewrite_adopt_files(struct aof *aof, struct replacement *next)
     next->manifest = (struct aof_manifest){ 0 };
     atomic_store(&aof->base_size, next->base_size);
     atomic_store(&aof->other_size, next->base_size);
-    atomic_store(&aof->repaired_losses, aof->losses_at_switch);
     pthread_mutex_lock(&aof->mutex);
-    if (atomic_load(&aof->first_rewrite)) {
-        atomic_store(&aof->first_rewrite, false);
+    atomic_store(&aof->repaired_losses, aof->losses_at_switch);
+    if (atomic_exchange(&aof->first_rewrite, false)) {
         gate_follower_set(aof->synced, atomic_load(&aof->synced_offset));
         gate_follower_set(aof->safe, atomic_load(&aof->safe_offset));
+    } else if (!aof_needs_rewrite(aof)) { /* possible damage may have held them back */
+        gate_follower_advance(aof->synced, atomic_load(&aof->synced_offset));
+        gate_follower_advance(aof->safe, atomic_load(&aof->safe_offset));
     }
     pthread_mutex_unlock(&aof->mutex);
     aof_rewrite_collect_history(aof);

@@ -128,14 +128,12 @@ void aof_writer_succeed(struct aof *aof, int *kind)
 void aof_writer_release_replies(struct aof *aof)
 {
     pthread_mutex_lock(&aof->mutex);
-    int64_t offset = atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS
-                         ? atomic_load(&aof->synced_offset)
-                         : aof->writer.boundary;
-    if (offset > atomic_load(&aof->safe_offset)) {
+    bool is_always = atomic_load(&aof->policy) == CONFIG_FSYNC_ALWAYS;
+    int64_t offset = is_always ? atomic_load(&aof->synced_offset) : aof->writer.boundary;
+    if (offset > atomic_load(&aof->safe_offset))
         atomic_store(&aof->safe_offset, offset);
-        if (!atomic_load(&aof->first_rewrite))
-            gate_follower_advance(aof->safe, offset);
-    }
+    if (is_always ? !aof_needs_rewrite(aof) : !atomic_load(&aof->first_rewrite))
+        gate_follower_advance(aof->safe, offset);
     pthread_mutex_unlock(&aof->mutex);
 }
 
@@ -149,7 +147,7 @@ static void aof_writer_set_synced(struct aof *aof, int64_t offset)
     aof_differences_settle(aof, offset);
     pthread_mutex_lock(&aof->mutex);
     atomic_store(&aof->synced_offset, offset);
-    if (!atomic_load(&aof->first_rewrite))
+    if (!aof_needs_rewrite(aof))
         gate_follower_advance(aof->synced, offset);
     pthread_mutex_unlock(&aof->mutex);
     aof_writer_release_replies(aof);

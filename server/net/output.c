@@ -71,7 +71,7 @@ static bool output_must_wait(struct worker *worker, struct connection *connectio
 {
     if (connection->stream || output_is_safe(worker, connection->session.seen_offset))
         return false;
-    int error = aof_errno(worker->aof);
+    int error = aof_reply_errno(worker->aof);
     if (error == 0)
         return true;
     /* While the disk fails, clients can read, and get errors for writes. */

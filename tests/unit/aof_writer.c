@@ -359,6 +359,21 @@ Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
     test_aof_expect(scratch_folder(), 15);
 }
 
+Test(aof_writer, confirms_nothing_behind_possible_damage, CASE_TEST)
+{
+    struct test_aof test = lose_too_much();
+    aof_set_policy(test.aof, CONFIG_FSYNC_ALWAYS);
+    int64_t offset = test_aof_append(&test, 20);
+    wait_until(WAIT_MS, atomic_load(&test.aof->synced_offset) >= offset);
+    assert_for(100, gate_highest(aof_reply_gate(test.aof)) < offset &&
+                        gate_highest(aof_gate(test.aof)) < offset);
+    cr_expect_eq(aof_reply_errno(test.aof), EIO);
+    test_aof_rewrite(&test, 0);
+    cr_expect_geq(gate_highest(aof_reply_gate(test.aof)), offset);
+    cr_expect_geq(gate_highest(aof_gate(test.aof)), offset);
+    test_aof_stop(&test);
+}
+
 Test(aof_writer, reports_possible_damage_when_it_stops, CASE_TEST)
 {
     struct test_aof test = lose_too_much();
