@@ -70,8 +70,9 @@ struct cluster_replication {
     int64_t disk_failed_ms;
     bool has_unsaved_promotion; /* this node has been promoted since nodes.conf was last saved */
     int64_t disk_stalled_ms;    /* for how long a write to the append-only file has not returned */
-    bool has_refused_writes;    /* a replica: see struct primary_link_status */
-    bool behind; /* a replica: it has received more of the stream than it has processed */
+    bool has_refused_writes;    /* a replica: see struct primary_link_status; `age` is negative */
+    int64_t down_ms; /* such a replica: since it lost its connection; INT64_MAX: it never had one */
+    bool behind;     /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to
      * `offset`. Without it, `offset` is 0, and nothing that compares offsets may let it replace its
      * primary. */

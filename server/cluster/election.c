@@ -538,15 +538,21 @@ static void election_await_snapshot(
 }
 
 /* A replica that has refused writes is certain to lack some, so it doesn't stand. Siblings with
- * even less data must not win instead: they wait as they would for a load. */
-static void election_hold_siblings(struct cluster *cluster, uint64_t offset)
+ * even less data must not win instead: they wait as they would for a load. But if the primary has
+ * announced a lower offset since the connection ended, this replica's offset belongs to another
+ * history, and says nothing about its siblings. */
+static void election_hold_siblings(
+    struct cluster *cluster, const struct cluster_replication *replication)
 {
+    const struct cluster_node *primary = cluster->myself->primary;
+    bool has_other_history = primary->offset < replication->offset &&
+                             cluster->now - primary->offset_time < replication->down_ms;
     election_log_reason(cluster, "This replica has failed to apply writes of its master. Start the "
                                  "master again, or see slotctl check.");
-    if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+    if (has_other_history || cluster->now - cluster->election.last_request < REQUEST_AGAIN)
         return;
     cluster->election.last_request = cluster->now;
-    election_tell_outdated_siblings(cluster, offset, MESSAGE_LOADING);
+    election_tell_outdated_siblings(cluster, replication->offset, MESSAGE_LOADING);
 }
 
 static void election_request_votes(struct cluster *cluster)
@@ -679,7 +685,7 @@ void election_check(struct cluster *cluster)
         return;
     }
     if (!election_is_data_fresh(cluster, &replication) && replication.has_refused_writes) {
-        election_hold_siblings(cluster, replication.offset);
+        election_hold_siblings(cluster, &replication);
         return;
     }
     if (!election_is_data_fresh(cluster, &replication)) {

@@ -131,6 +131,7 @@ struct cluster_replication replication_for_cluster(void)
         .link_up = link_up,
         .age = age,
         .has_refused_writes = link.has_refused_writes,
+        .down_ms = status.ever_connected ? now - status.down_since_ms : INT64_MAX,
         .disk_failed_ms = aof_fails && unwritten > unsaved ? unwritten : unsaved,
         .disk_stalled_ms = aof_fails ? 0 : unwritten,
         .behind = primary_link_is_behind(),

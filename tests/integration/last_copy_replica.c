@@ -446,6 +446,28 @@ Test(last_copy_replica, replica_that_has_refused_a_write_holds_back_an_outdated_
     wait_until(20000, node_has_role(newer, "master"));
 }
 
+/* The primary runs Redis, whose offset begins again at 0 when it loads its append-only file. */
+Test(last_copy_replica, replica_with_an_offset_of_another_history_holds_back_none, CASE_TEST)
+{
+    bad_host_begin((struct bad_host){ 0 });
+    struct cluster *cluster = cluster_start_mixed(
+        1, 3, 2, "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 5000\n");
+    bad_host_end();
+    struct node *primary = cluster->nodes[0], *full = cluster->nodes[3], *other = cluster->nodes[4];
+    node_expect(primary, "OK", "SET {b}old %s", scratch_printf("%09000d", 0));
+    wait_until(20000, node_in_sync(full, primary) && node_in_sync(other, primary));
+    struct bad_host host = { 0 };
+    snprintf(host.failing, sizeof host.failing, "open temp-full-sync-%d*", node_port(full));
+    bad_host_change(host);
+    node_stop(primary);
+    node_restart(primary);
+    wait_until(30000, node_info_is(full, "master_writes_refused", "1"));
+    wait_until(30000, strcmp(node_try(primary, "SET {b}new 1"), "OK") == 0);
+    wait_until(30000, node_in_sync(other, primary));
+    node_kill(primary);
+    wait_until(30000, node_has_role(other, "master"));
+}
+
 /* Returns the replica while it is checking a snapshot of its primary, which is down. */
 static struct node *lose_primary_after_transfer(void)
 {
