@@ -742,12 +742,13 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     return recovery;
 }
 
-/* Whether the node was promoted from a replica, and knows the lost primary as one without slots. */
+/* Whether the node knows the lost primary as one without slots. Its second replication ID can't
+ * be required: Redis and Valkey clear that at a restart, and after repl-backlog-ttl. */
 static bool recovery_may_be_successor(const struct model *model, int primary, int index)
 {
     const struct model_node *node = model->nodes[index];
     if (!finding_has_figures(node) || model_node_is_lost(node) || node->replica ||
-        node->slot_count == 0 || node->figures.second_offset <= 0)
+        node->slot_count == 0)
         return false;
     const struct model_view_line *line = model_find_line(model, index, primary);
     return line != NULL && line->node->range_count == 0;
@@ -777,7 +778,8 @@ static bool recovery_has_remainder(const struct model_node *node, const struct m
     for (size_t i = 0; i < node->stray_count; i++)
         with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
     return (with_keys > 0 && with_keys == lost->slot_count) ||
-           (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
+           (lost->slot_count == 1 && node->figures.second_offset > 0 &&
+               slot_set_next_range(&lost->slots, &first, &last) &&
                !recovery_knows_owner(&node->view, first));
 }
 
@@ -814,7 +816,7 @@ int recovery_find_unaccepted_successor(const struct model *model, int primary)
     int index = model->slots[first].second_owner;
     const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
     if (node == NULL || !finding_has_figures(node) || !node->has_view || node->figures.keys <= 0 ||
-        !model_node_reuses_votes(node) || node->figures.second_offset <= 0)
+        !model_node_reuses_votes(node))
         return MODEL_NOBODY;
     const struct model_view_line *line = model_find_line(model, index, primary);
     struct slot_set claimed = model_view_slots(&node->view, &node->id);

@@ -126,7 +126,11 @@ static void step_wait_look_at_new_primary(
     const struct model_view_line *line = model_view_find(view, &known->id, 0);
     if (node == primary) {
         bool replica = (model_view_own(view)->flags & NODE_REPLICA) != 0;
+        const struct model_view_line *old =
+            model_view_find(view, &operation->plan.nodes[operation->plan.steps[0].peer].id, 0);
         operation->reverted = replica ? operation->reverted + 1 : 0;
+        operation->has_old_epoch = !replica && old != NULL && (old->node->flags & NODE_PRIMARY) &&
+                                   old->node->config_epoch > model_view_own(view)->config_epoch;
     }
     if (line == NULL)
         step_wait_miss(operation, node, primary);
@@ -177,6 +181,12 @@ static void step_wait_decide(struct operation *operation)
                                        : "all %zu nodes agree after %s",
             count, format_duration(&age, waited));
         step_done(operation);
+    } else if (operation->has_old_epoch && operation->plan.mode != PLAN_FAILOVER_PLAIN) {
+        step_end(operation, OPERATION_FAILED,
+            "%s has taken over with an outdated config epoch, so the other nodes don't accept it, "
+            "and its writes can be lost. Don't start %s; follow the advice of slotctl check now",
+            step_node_name(operation, operation->plan.steps[0].node),
+            step_node_name(operation, operation->plan.steps[0].peer));
     } else if (operation->cancelling && operation->plan.kind == PLAN_CREATE &&
                step->kind == PLAN_AGREE) {
         step_setup_undo(operation);
@@ -315,7 +325,7 @@ static void step_wait_ask_all(struct operation *operation)
     operation->agreed = true;
     operation->signature = 0;
     operation->disagreement[0] = '\0';
-    operation->old_still_primary = operation->old_silent = false;
+    operation->old_still_primary = operation->old_silent = operation->has_old_epoch = false;
     operation->waiting = 0;
     operation->round_at = client_now();
     for (size_t i = 0; i < count; i++) {

@@ -719,6 +719,9 @@ Test(console_takeover, redis_replica_gets_the_slot_that_it_had_forgotten, LONG_T
     int slot = (int)node_integer(primary, "CLUSTER KEYSLOT k");
     node_expect(primary, "OK", "SET k v");
     take_over_without_slot(primary, replica, slot);
+    node_expect(replica, "OK", "CONFIG SET repl-backlog-ttl 1"); /* as an hour later */
+    wait_until(20000,
+        node_has_role(replica, "master") && node_info_is(replica, "second_repl_offset", "-1"));
     expect_slot_is_given_to(cluster, replica, slot);
     node_restart(primary);
     wait_until(20000, node_has_role(primary, "slave"));
@@ -804,8 +807,11 @@ Test(console_takeover, redis_successor_with_an_old_epoch_keeps_its_keys, CASE_TE
     }
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
-    node_expect(replica, "OK", "CLUSTER FAILOVER FORCE");
-    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d --force", node_port(other), node_port(replica)), 1);
+    cr_expect(slotctl_printed("outdated config epoch"), "%s", slotctl_output);
+    node_expect(replica, "OK", "CONFIG SET repl-backlog-ttl 1"); /* as an hour later */
+    wait_until(20000, node_info_is(replica, "second_repl_offset", "-1"));
     wait_until(40000,
         (slotctl("-p %d check", node_port(other)), slotctl_printed("exec CLUSTER BUMPEPOCH")));
     cr_expect(slotctl_printed("don't start") && !slotctl_printed("fix slots-claimed-twice"), "%s",
