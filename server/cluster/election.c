@@ -484,24 +484,19 @@ static void election_tell(struct cluster *cluster, struct cluster_node *node, ui
         outgoing_header_only(cluster, node, MESSAGE_AUTH_REQUEST, MESSAGE_NO_ELECTION | flags);
 }
 
-static void election_tell_outdated_siblings(struct cluster *cluster, uint64_t offset, uint8_t flags)
-{
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
-        struct cluster_node *node = cluster->nodes.items[i];
-        if (node->primary == cluster->myself->primary && node->offset < offset)
-            election_tell(cluster, node, flags);
-    }
-}
-
 /* Tells the shard that this replica is about to ask for votes. A restarted primary then doesn't
  * serve clients, and siblings with less data than `offset` wait. Only slotd understands this. */
 static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t flags)
 {
+    const struct cluster_node *primary = cluster->myself->primary;
     if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
         return;
     cluster->election.last_request = cluster->now;
-    election_tell(cluster, cluster->myself->primary, flags);
-    election_tell_outdated_siblings(cluster, offset, flags);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node == primary || (node->primary == primary && node->offset < offset))
+            election_tell(cluster, node, flags);
+    }
 }
 
 /* A sibling that has started after the FAIL would notice it only after a node timeout, long after
@@ -537,22 +532,34 @@ static void election_await_snapshot(
     election_announce(cluster, replication->snapshot_offset, MESSAGE_LOADING);
 }
 
+/* Whether the sibling follows a history in which this replica's offset means nothing: since this
+ * replica's connection ended, the primary has announced a lower offset, and the sibling has
+ * received writes. */
+static bool election_has_later_history(const struct cluster *cluster,
+    const struct cluster_node *sibling, const struct cluster_replication *replication)
+{
+    const struct cluster_node *primary = sibling->primary;
+    int64_t since = MAX(cluster->now - replication->down_ms, 0);
+    return primary->offset < replication->offset && primary->offset_time > since &&
+           (sibling->offset == primary->offset || sibling->offset_changed > since);
+}
+
 /* A replica that has refused writes is certain to lack some, so it doesn't stand. Siblings with
- * even less data must not win instead: they wait as they would for a load. But if the primary has
- * announced a lower offset since the connection ended, this replica's offset belongs to another
- * history, and says nothing about its siblings. */
+ * even less data must not win instead: they wait as they would for a load. */
 static void election_hold_siblings(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
-    const struct cluster_node *primary = cluster->myself->primary;
-    bool has_other_history = primary->offset < replication->offset &&
-                             cluster->now - primary->offset_time < replication->down_ms;
     election_log_reason(cluster, "This replica has failed to apply writes of its master. Start the "
                                  "master again, or see slotctl check.");
-    if (has_other_history || cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+    if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
         return;
     cluster->election.last_request = cluster->now;
-    election_tell_outdated_siblings(cluster, replication->offset, MESSAGE_LOADING);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node->primary == cluster->myself->primary && node->offset < replication->offset &&
+            !election_has_later_history(cluster, node, replication))
+            election_tell(cluster, node, MESSAGE_LOADING);
+    }
 }
 
 static void election_request_votes(struct cluster *cluster)

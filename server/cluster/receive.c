@@ -161,6 +161,8 @@ static void receive_from_member(struct cluster *cluster, const struct incoming *
         return;
     links_set_sender(cluster, in->link, sender);
     epoch_received(cluster, sender, in->message);
+    if (sender->offset != in->message->offset)
+        sender->offset_changed = sender->offset_time;
     sender->offset = in->message->offset;
     sender->offset_time = cluster->now;
     sender->write_epoch = in->message->write_epoch;

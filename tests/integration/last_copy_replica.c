@@ -446,16 +446,29 @@ Test(last_copy_replica, replica_that_has_refused_a_write_holds_back_an_outdated_
     wait_until(20000, node_has_role(newer, "master"));
 }
 
-/* The primary runs Redis, whose offset begins again at 0 when it loads its append-only file. */
-Test(last_copy_replica, replica_with_an_offset_of_another_history_holds_back_none, CASE_TEST)
+static bool knows_offset(struct node *node, struct node *replica)
+{
+    return strstr(node_text(node, "CLUSTER SHARDS"),
+        scratch_printf("replication-offset, %s,", node_info(replica, "slave_repl_offset")));
+}
+
+/* The primary runs Redis, whose offset begins again at 0 when it loads its append-only file. One
+ * replica can't store its snapshot. Returns the other one, after the primary has died. */
+static struct node *restart_beside_full_replica(bool is_outdated)
 {
     bad_host_begin((struct bad_host){ 0 });
-    struct cluster *cluster = cluster_start_mixed(
-        1, 3, 2, "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 5000\n");
+    struct cluster *cluster = cluster_start_mixed(1, 3, 2,
+        "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 5000\n"
+        "cluster-replica-validity-factor 100\n");
     bad_host_end();
     struct node *primary = cluster->nodes[0], *full = cluster->nodes[3], *other = cluster->nodes[4];
     node_expect(primary, "OK", "SET {b}old %s", scratch_printf("%09000d", 0));
     wait_until(20000, node_in_sync(full, primary) && node_in_sync(other, primary));
+    if (is_outdated) {
+        disconnect_replica(other, primary);
+        node_expect(primary, "OK", "SET {b}newer %s", scratch_printf("%02000d", 0));
+        wait_until(20000, node_in_sync(full, primary));
+    }
     struct bad_host host = { 0 };
     snprintf(host.failing, sizeof host.failing, "open temp-full-sync-%d*", node_port(full));
     bad_host_change(host);
@@ -463,9 +476,25 @@ Test(last_copy_replica, replica_with_an_offset_of_another_history_holds_back_non
     node_restart(primary);
     wait_until(30000, node_info_is(full, "master_writes_refused", "1"));
     wait_until(30000, strcmp(node_try(primary, "SET {b}new 1"), "OK") == 0);
-    wait_until(30000, node_in_sync(other, primary));
+    for (int i = 0; i < 2 && !is_outdated; i++) {
+        node_expect(primary, "OK", "SET {b}new 1");
+        wait_until(30000, node_in_sync(other, primary) && knows_offset(full, other));
+    }
     node_kill(primary);
-    wait_until(30000, node_has_role(other, "master"));
+    return other;
+}
+
+Test(last_copy_replica, replica_with_an_offset_of_another_history_holds_back_none, CASE_TEST)
+{
+    struct node *replica = restart_beside_full_replica(false);
+    wait_until(30000, node_has_role(replica, "master"));
+}
+
+Test(last_copy_replica, replica_holds_back_an_outdated_one_of_its_own_history, CASE_TEST)
+{
+    struct node *replica = restart_beside_full_replica(true);
+    wait_until(30000, node_log_has(replica, "Waiting for another replica"));
+    assert_for(2000, node_has_role(replica, "slave"));
 }
 
 /* Returns the replica while it is checking a snapshot of its primary, which is down. */
