@@ -164,15 +164,20 @@ static void findings_advise_unaccepted(
                 model_node_responds(node) ? RECOVERY_IN_MEMORY : RECOVERY_ON_DISK, false };
     }
     struct format keys;
-    struct finding_text old = finding_node_name(model, primary);
+    struct finding_text old = finding_node_name(model, primary), exception = { "Then" };
+    if (model->nodes[successor]->figures.replicated_bytes <= 0) /* it has restarted since */
+        text_print(exception.text, sizeof exception.text,
+            "If their logs show that %s has served the slots since that takeover, its data is "
+            "newer: %s. Otherwise,",
+            old.text, recovery_describe_start(model, primary).text);
     finding_advise(finding,
         "don't start %s yet, because that would replace the keys of %s, which has taken over with "
         "%s. The other nodes don't accept it, because its config epoch is too old. First %s (if a "
-        "copy has newer values, use --replace, which undoes later changes). Then run %s exec "
+        "copy has newer values, use --replace, which undoes later changes). %s run %s exec "
         "CLUSTER BUMPEPOCH, restore those keys, and run slotctl check again",
         old.text, finding_node_name(model, successor).text,
         format_keys(&keys, model->nodes[successor]->figures.keys),
-        recovery_backup_describe(model, holders, count).text,
+        recovery_backup_describe(model, holders, count).text, exception.text,
         finding_command(model, model->nodes[successor]).text);
 }
 

@@ -742,13 +742,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     return recovery;
 }
 
-/* Whether the node knows the lost primary as one without slots. Its second replication ID can't
- * be required: Redis and Valkey clear that at a restart, and after repl-backlog-ttl. */
+/* Whether the node was promoted from a replica, and knows the lost primary as one without slots. */
 static bool recovery_may_be_successor(const struct model *model, int primary, int index)
 {
     const struct model_node *node = model->nodes[index];
     if (!finding_has_figures(node) || model_node_is_lost(node) || node->replica ||
-        node->slot_count == 0)
+        node->slot_count == 0 || node->figures.second_offset <= 0)
         return false;
     const struct model_view_line *line = model_find_line(model, index, primary);
     return line != NULL && line->node->range_count == 0;
@@ -778,8 +777,7 @@ static bool recovery_has_remainder(const struct model_node *node, const struct m
     for (size_t i = 0; i < node->stray_count; i++)
         with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
     return (with_keys > 0 && with_keys == lost->slot_count) ||
-           (lost->slot_count == 1 && node->figures.second_offset > 0 &&
-               slot_set_next_range(&lost->slots, &first, &last) &&
+           (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
                !recovery_knows_owner(&node->view, first));
 }
 
@@ -805,7 +803,8 @@ int recovery_find_successor(const struct model *model, int primary)
     return successor;
 }
 
-/* An outdated primary claims the slots, too, but doesn't know of the newer epoch. */
+/* An outdated primary claims the slots, too, but doesn't know of the newer epoch. A second
+ * replication ID can't be required: Redis clears it at a restart, and after repl-backlog-ttl. */
 int recovery_find_unaccepted_successor(const struct model *model, int primary)
 {
     const struct model_node *lost = model->nodes[primary];

@@ -719,9 +719,6 @@ Test(console_takeover, redis_replica_gets_the_slot_that_it_had_forgotten, LONG_T
     int slot = (int)node_integer(primary, "CLUSTER KEYSLOT k");
     node_expect(primary, "OK", "SET k v");
     take_over_without_slot(primary, replica, slot);
-    node_expect(replica, "OK", "CONFIG SET repl-backlog-ttl 1"); /* as an hour later */
-    wait_until(20000,
-        node_has_role(replica, "master") && node_info_is(replica, "second_repl_offset", "-1"));
     expect_slot_is_given_to(cluster, replica, slot);
     node_restart(primary);
     wait_until(20000, node_has_role(primary, "slave"));
