@@ -333,6 +333,8 @@ void step_config(struct operation *operation);
 void step_config_free(struct step_config *config); /* NULL is fine */
 void step_wait(struct operation *operation);
 void step_failover(struct operation *operation);
+/* Ends the step for a replica that has taken over without an order. */
+void step_failover_note_election(struct operation *operation);
 void step_failover_fail(struct operation *operation, const char *why);
 void step_roll_back(struct operation *operation);
 void step_claim(struct operation *operation);

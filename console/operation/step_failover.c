@@ -128,6 +128,13 @@ static void step_failover_on_promoted(struct operation *operation)
         step_done(operation);
 }
 
+void step_failover_note_election(struct operation *operation)
+{
+    step_log(operation, "%s has been elected in the meantime",
+        step_node_name(operation, step_current(operation)->node));
+    step_failover_on_promoted(operation);
+}
+
 static void step_failover_on_pinged(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

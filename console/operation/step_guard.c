@@ -174,6 +174,19 @@ static bool step_guard_may_retry(const struct operation *operation)
            guard_find_files(operation->options.model, node).state == GUARD_FILES_REWRITING;
 }
 
+/* An earlier takeover may have restored the majority that this replica needed for its election. */
+static bool step_guard_is_elected(const struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    if (step->kind != PLAN_FAILOVER_STEP || !step->peer_lost)
+        return false;
+    const struct model_node *node = step_node_in_model(operation, step->node),
+                            *old = step_node_in_model(operation, step->peer);
+    return node != NULL && old != NULL && !node->replica && !model_node_is_lost(node) &&
+           node->slot_count >= operation->plan.nodes[step->node].slots_after &&
+           old->slot_count == 0 && node->shard == old->shard;
+}
+
 static void step_guard_decide(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
@@ -183,6 +196,8 @@ static void step_guard_decide(struct operation *operation)
     else if (step_guards[step->kind].action == GUARD_DISCARD &&
              step_node_index(operation, step->node) == MODEL_NOBODY)
         step_done(operation); /* it has left, and may belong to another cluster by now */
+    else if (step_guard_is_elected(operation))
+        step_failover_note_election(operation);
     else if (step_guard_permits(operation, step, &error))
         step_guard_end(operation, NULL);
     else if (step_guard_may_retry(operation))

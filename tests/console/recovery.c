@@ -446,6 +446,21 @@ Test(console_recovery, a_plan_is_checked_again_when_it_runs)
     cr_expect(node_has_role(replica, "slave"));
 }
 
+Test(console_recovery, a_takeover_succeeds_if_its_replica_has_been_elected_meanwhile, VARIANT_TEST)
+{
+    cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    slotctl_hold(scratch_printf(
+        "-p %d failover %d --force", node_port(cluster->nodes[1]), node_port(replica)));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect(
+        slotctl_release() == 0 && slotctl_printed("elected in the meantime"), "%s", slotctl_output);
+}
+
 Test(console_recovery, a_replica_that_may_not_take_over_does_not_protect_the_keys, VARIANT_TEST)
 {
     cluster = cluster_start(1, 1,
