@@ -1,6 +1,7 @@
 /* Compares the description of an operation with the cluster as it is now. Since the plan was made,
  * replicas may have taken over, and nodes may have changed shards. */
 #include "common/memory.h"
+#include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
@@ -356,6 +357,10 @@ static bool operation_about_reads(
 static bool operation_about_can_take_back(
     const struct model *model, int source, int holder, struct error *why)
 {
+    if (model->nodes[holder]->figures.keys > 0 &&
+        capacity_find_room(model->nodes[source], 0, false) == CAPACITY_REJECTS)
+        return error_set(why, "%s would reject the keys: raise its maxmemory first",
+            finding_node_name(model, source).text);
     return operation_about_reads(model, source, holder, why) &&
            open_slots_check_replicas(model, source, why) &&
            plan_risks_check_payloads(model, source, holder, why) &&

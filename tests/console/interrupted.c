@@ -109,6 +109,22 @@ Test(console_interrupted, a_move_outlasts_the_removal_of_its_former_target, LONG
     cr_expect_eq(cluster_owner_of_slot(cluster, 299), cluster->nodes[5]);
 }
 
+Test(console_interrupted, undo_is_not_offered_while_the_source_is_full, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    int port = cluster_first_port(cluster);
+    node_expect(cluster->nodes[0], "OK", "SET {06S}moved value");
+    start_reshard(cluster);
+    kill(pid, SIGKILL);
+    cr_assert_eq(finish(), -1, "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET maxmemory 1");
+    slotctl("-p %d resume", port);
+    cr_expect(
+        slotctl_printed("raise its maxmemory") && !slotctl_printed("--back"), "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET maxmemory 0");
+    cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 0, "%s", slotctl_output);
+}
+
 Test(console_interrupted, undo_is_not_offered_if_the_keys_cannot_return, LONG_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(3, 2, 0, "");
