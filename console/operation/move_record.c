@@ -10,6 +10,7 @@
 #include "console/operation/move_record.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include <stdio.h>
 #include <stdlib.h>
 
 /* A slot counts as wiped if it had more than WIPED_SHARE keys, and at most 1/WIPED_SHARE remain. */
@@ -48,10 +49,13 @@ static int64_t move_record_field(struct bytes info, const char *name)
     return move_record_limit(reply_field_number(info, name, 0));
 }
 
+/* The commands of modules may be listed in upper case, as VREM is. */
 static bool move_record_has_part(struct bytes name, const char *const *parts, size_t count)
 {
+    char text[128];
+    snprintf(text, sizeof text, "%.*s", (int)name.len, name.data);
     for (size_t i = 0; i < count; i++)
-        if (memmem(name.data, name.len, parts[i], strlen(parts[i])))
+        if (strcasestr(text, parts[i]) != NULL)
             return true;
     return false;
 }

@@ -189,6 +189,12 @@ static void plan_add_note_risks(
         struct finding_text lack = capacity_describe(model, node, primary);
         if (lack.text[0] != '\0')
             plan_note(plan, "note: %s", lack.text);
+        int64_t databases = capacity_count_databases(model->nodes[primary]);
+        if (databases != INT64_MAX && capacity_count_databases(model->nodes[node]) < databases)
+            plan_note(plan,
+                "warning: %s has fewer databases than its primary, so it can't replicate writes to "
+                "the others. Use a node with cluster-databases %lld",
+                plan->nodes[i].name, (long long)databases);
         if (spare_is_denied(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
                 "warning: %s can't synchronize, because %s doesn't allow its ACL user to run "

@@ -3,6 +3,7 @@
 
 #include "console/model/build.h"
 #include "console/model/merge.h"
+#include "console/operation/move_record.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_remove.h"
 #include "tests/support/expect_plan.h"
@@ -250,6 +251,24 @@ Test(console_plan, add_makes_a_node_a_primary_or_a_replica)
     address = model->nodes[node_at(7002)]->address;
     expect_plan_refused(plan_add(model, &address, 1, MODEL_NOBODY, &plan, &error), &error,
         "7002 is already in this cluster, as a primary with 5462 slots");
+}
+
+Test(console_plan, add_warns_of_a_replica_with_fewer_databases)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_add_empty(model, 8, "127.0.0.1", 7009);
+    fake_cluster_update(model);
+    setting_keep(&model->nodes[node_at(7001)]->settings, BYTES("cluster-databases"), BYTES("16"));
+    setting_keep(&model->nodes[node_at(7009)]->settings, BYTES("cluster-databases"), BYTES("1"));
+    struct address address = model->nodes[node_at(7009)]->address;
+    cr_assert(plan_add(model, &address, 1, node_at(7001), &plan, &error), "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "cluster-databases 16"), "%s", plan.notes);
+}
+
+Test(console_plan, commands_of_modules_can_explain_missing_keys)
+{
+    struct bytes info = BYTES("# Commandstats\r\ncmdstat_VREM:calls=50,usec=9\r\n");
+    cr_expect_eq(move_record_parse_stats(info, false).removed, 50);
 }
 
 /* `add` was interrupted when the new node had got CLUSTER MEET, and the others didn't know of
