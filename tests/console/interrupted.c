@@ -117,7 +117,7 @@ Test(console_interrupted, undo_is_not_offered_while_the_source_is_full, LONG_TES
     start_reshard(cluster);
     kill(pid, SIGKILL);
     cr_assert_eq(finish(), -1, "%s", slotctl_output);
-    node_expect(cluster->nodes[0], "OK", "CONFIG SET maxmemory 1");
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET maxmemory-policy noeviction maxmemory 1");
     slotctl("-p %d resume", port);
     cr_expect(
         slotctl_printed("raise its maxmemory") && !slotctl_printed("--back"), "%s", slotctl_output);
