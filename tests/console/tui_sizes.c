@@ -113,11 +113,21 @@ static void reshard(struct terminal *terminal)
     wait_done(terminal, cluster_owner_of_slot(cluster, 0) != before);
 }
 
+/* slotctl refuses to let a Redis node take over twice within four node timeouts. */
+static bool may_take_over(struct node *replica)
+{
+    if (server_is_slotd() || !strstr(node_text(replica, "CLUSTER INFO"), "auth-ack_received"))
+        return true;
+    const char *age = strstr(node_text(replica, "CLIENT LIST TYPE master"), " age=");
+    return age != NULL && atoi(age + strlen(" age=")) > 4 * 2 + 1;
+}
+
 /* Of the first shard, which keeps most of its slots. */
 static void fail_over(struct terminal *terminal)
 {
     slotctl_wait_clean(cluster); /* the replica knows all slots of its primary */
     struct node *before = cluster_owner_of_slot(cluster, KEPT);
+    wait_until(OPERATION_MS, may_take_over(cluster_replica_of(cluster, before)));
     wait_done(terminal, brings(terminal, "Escape 1 g f", "Fail over: "));
     terminal_press(terminal, "Down Enter");
     wait_done(terminal, cluster_owner_of_slot(cluster, KEPT) != before);
@@ -218,6 +228,7 @@ static void roll(struct terminal *terminal)
 {
     struct node *before = cluster_owner_of_slot(cluster, KEPT);
     int port = node_port(before);
+    wait_until(OPERATION_MS, may_take_over(cluster_replica_of(cluster, before)));
     run_command(terminal, scratch_printf("rolling --at %d redis-cli -p {port} ping", port),
         scratch_printf("%d: redis-cli -p %d ping", port, port), "PONG");
     cr_expect_neq(cluster_owner_of_slot(cluster, KEPT), before);
