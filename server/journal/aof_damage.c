@@ -74,6 +74,7 @@ const char *aof_damage_find(struct bytes tail)
     if (tail.len > 0 && tail.data[0] == '#') /* an annotation */
         return memchr(tail.data, '\0', tail.len)       ? "found zero bytes instead of a command"
                : memchr(tail.data, '\r', tail.len - 1) ? "a line ends with CR instead of CRLF"
+               : memchr(tail.data, '$', tail.len)      ? "an annotation extends over commands"
                                                        : NULL;
     if (aof_damage_begins_command(at, end, &converted) && converted)
         return "the line endings were converted from CRLF to LF, perhaps by an editor or by git. "

@@ -84,6 +84,12 @@ Test(aof_load, a_file_whose_lines_end_with_cr_is_not_taken_for_one_annotation)
     cr_expect(!loaded.ok && loaded.result.truncated == 0);
 }
 
+Test(aof_load, a_file_without_line_ends_is_not_taken_for_one_annotation)
+{
+    struct test_aof_content loaded = load_increment(scratch_folder(), BYTES("#TS:1*1$4PING"));
+    cr_expect(!loaded.ok && loaded.result.truncated == 0);
+}
+
 Test(aof_load, damage_that_begins_in_an_annotation_hides_no_commands)
 {
     static const char fillers[] = { '\0', '\xff', '\r' };
