@@ -163,8 +163,9 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
             BYTES_SHOWN(name, 80), addresses.count > 1 ? addresses.count : ids.count);
     } else {
         error_set(error,
-            "no node in the cluster is named \"%.*s\": use host:port, a port, or the first digits "
-            "of an ID (slotctl status shows them)",
+            "no node in the cluster is named \"%.*s\": use an address as slotctl status shows it, "
+            "a "
+            "port, or the first digits of an ID",
             BYTES_SHOWN(name, 80));
     }
     return MODEL_NOBODY;

@@ -461,6 +461,12 @@ static int view_keys_next_database(const struct model *model, int last)
 static void view_keys_ask_database(struct tui *tui, void *state)
 {
     struct choice_dialog *dialog = choice_dialog_new("Select a database");
+    bool is_cut = false;
+    for (size_t i = 0; i < tui->model->node_count; i++)
+        is_cut |= tui->model->nodes[i]->figures.database_count > MODEL_DATABASES_MAX;
+    if (is_cut)
+        choice_dialog_add_text(dialog,
+            "Only the first %d databases with keys of each node are listed.", MODEL_DATABASES_MAX);
     for (int database = 0; database >= 0; database = view_keys_next_database(tui->model, database))
         choice_dialog_add_row(dialog, database, -1, "database %d", database);
     choice_dialog_open(tui, dialog, view_keys_take_database, NULL);
