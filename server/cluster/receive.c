@@ -163,6 +163,8 @@ static void receive_from_member(struct cluster *cluster, const struct incoming *
     epoch_received(cluster, sender, in->message);
     if (sender->offset != in->message->offset)
         sender->offset_changed = sender->offset_time;
+    if (sender->offset > in->message->offset)
+        sender->offset_fell = cluster->now;
     sender->offset = in->message->offset;
     sender->offset_time = cluster->now;
     sender->write_epoch = in->message->write_epoch;
