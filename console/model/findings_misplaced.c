@@ -372,7 +372,8 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
         const struct model_slot *state = &model->slots[slot];
         if (state->owner == index || state->owner == MODEL_NOBODY || state->denied ||
             state->second_owner == index || open_slots_has(model, slot) ||
-            (!state->served && recovery_find_successor(model, state->owner) == index))
+            (!state->served && (recovery_find_successor(model, state->owner) == index ||
+                                   recovery_find_doubtful_successor(model, state->owner) == index)))
             continue; /* the repair of that finding covers these keys */
         if (open_slots_has_old_copy(model, index, slot) != outdated)
             continue;

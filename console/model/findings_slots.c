@@ -150,6 +150,29 @@ static void findings_advise_successor(
         finding_node_name(model, primary).text, command);
 }
 
+static void findings_advise_doubtful_successor(
+    struct finding *finding, const struct model *model, int primary, int successor)
+{
+    const struct recovery_holder both[] = { { successor, RECOVERY_IN_MEMORY },
+        { primary, RECOVERY_ON_DISK } };
+    struct finding_text name = finding_node_name(model, successor);
+    struct format keys;
+    struct buffer command = { 0 };
+    finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
+    buffer_printf(&command, "%s --accept-loss ", finding->advice);
+    format_ranges(finding->slots, 0, &command);
+    finding_advise(finding,
+        "don't start %s yet: %s has taken over from it without these slots, and has %s in them, "
+        "but may lack its last writes. First %s (if a copy has newer values, use --replace, which "
+        "undoes later changes). If %s was writing a complete append-only file, start it again with "
+        "appendonly yes. Otherwise, assign the slots to %s: %.*s",
+        finding->name, name.text,
+        format_keys(&keys, model_node_count_strays(model->nodes[successor], finding->slots)),
+        recovery_backup_describe(model, both, 2).text, finding->name, name.text, (int)command.len,
+        command.data);
+    buffer_free(&command);
+}
+
 /* The other replicas, and the files of the primary, may have writes that the successor has
  * missed. */
 static void findings_advise_unaccepted(
@@ -235,6 +258,7 @@ static void findings_advise_takeover(
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
+    int doubtful = recovery_find_doubtful_successor(model, index);
     int unaccepted = recovery_find_unaccepted_successor(model, index);
     int loading = model_find_loading_replica(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
@@ -248,6 +272,8 @@ static void findings_advise_takeover(
         findings_advise_unaccepted(finding, model, index, unaccepted);
     else if (successor != MODEL_NOBODY)
         findings_advise_successor(finding, model, index, successor);
+    else if (doubtful != MODEL_NOBODY)
+        findings_advise_doubtful_successor(finding, model, index, doubtful);
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
              (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
         recovery_advise_during_load(model, index, loading, finding->advice, sizeof finding->advice);
@@ -338,6 +364,7 @@ static void findings_find_not_served(
                      model_best_replica(model, node) == MODEL_NOBODY &&
                      model_find_loading_replica(model, i) == MODEL_NOBODY &&
                      recovery_find_successor(model, i) == MODEL_NOBODY &&
+                     recovery_find_doubtful_successor(model, i) == MODEL_NOBODY &&
                      recovery_find_unaccepted_successor(model, i) == MODEL_NOBODY;
         struct finding *finding = finding_add(findings, row, model, i, "%s %s not served: %s %s%s",
             format_slots(&node->slots).text, format_slots_are(&node->slots),

@@ -742,12 +742,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     return recovery;
 }
 
-/* Whether the node was promoted from a replica, and knows the lost primary as one without slots. */
+/* Whether the node is a primary, and knows the lost one as a primary without slots. */
 static bool recovery_may_be_successor(const struct model *model, int primary, int index)
 {
     const struct model_node *node = model->nodes[index];
     if (!finding_has_figures(node) || model_node_is_lost(node) || node->replica ||
-        node->slot_count == 0 || node->figures.second_offset <= 0)
+        node->slot_count == 0)
         return false;
     const struct model_view_line *line = model_find_line(model, index, primary);
     return line != NULL && line->node->range_count == 0;
@@ -777,11 +777,12 @@ static bool recovery_has_remainder(const struct model_node *node, const struct m
     for (size_t i = 0; i < node->stray_count; i++)
         with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
     return (with_keys > 0 && with_keys == lost->slot_count) ||
-           (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
+           (lost->slot_count == 1 && node->figures.second_offset > 0 &&
+               slot_set_next_range(&lost->slots, &first, &last) &&
                !recovery_knows_owner(&node->view, first));
 }
 
-int recovery_find_successor(const struct model *model, int primary)
+static int recovery_find_heir(const struct model *model, int primary, bool has_history)
 {
     const struct model_node *lost = model->nodes[primary];
     int successor = MODEL_NOBODY;
@@ -792,6 +793,7 @@ int recovery_find_successor(const struct model *model, int primary)
         return MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!recovery_may_be_successor(model, primary, i) ||
+            (model->nodes[i]->figures.second_offset > 0) != has_history ||
             !recovery_has_remainder(model->nodes[i], lost))
             continue;
         int64_t keys = model_node_count_strays(model->nodes[i], &lost->slots);
@@ -801,6 +803,16 @@ int recovery_find_successor(const struct model *model, int primary)
         }
     }
     return successor;
+}
+
+int recovery_find_successor(const struct model *model, int primary)
+{
+    return recovery_find_heir(model, primary, true);
+}
+
+int recovery_find_doubtful_successor(const struct model *model, int primary)
+{
+    return recovery_find_heir(model, primary, false);
 }
 
 /* An outdated primary claims the slots, too, but doesn't know of the newer epoch. A second

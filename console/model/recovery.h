@@ -90,6 +90,9 @@ int recovery_find_unread_replica(const struct model *model, const struct recover
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
+/* The same for a node whose second replication ID is gone, as after a restart or repl-backlog-ttl.
+ * Nothing shows then that it has the primary's last writes. */
+int recovery_find_doubtful_successor(const struct model *model, int primary);
 /* A former replica with keys that has taken over from this lost primary with an older config epoch,
  * so that no other node accepts it (see model_node_reuses_votes); or MODEL_NOBODY. */
 int recovery_find_unaccepted_successor(const struct model *model, int primary);

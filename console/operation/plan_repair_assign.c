@@ -92,7 +92,8 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
             int shard = model->nodes[i]->shard;
             bool is_alone = recovery.replica == MODEL_NOBODY && recovery.other_count == 0 &&
-                            (shard < 0 || model->shards[shard].primary == i);
+                            (shard < 0 || model->shards[shard].primary == i) &&
+                            recovery_find_doubtful_successor(model, i) == MODEL_NOBODY;
             int64_t keys = recovery_last_known(model->nodes[i]).keys;
             struct format count;
             char seen[64] = "";

@@ -725,6 +725,29 @@ Test(console_takeover, redis_replica_gets_the_slot_that_it_had_forgotten, LONG_T
     wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
 }
 
+Test(console_takeover, redis_successor_without_its_history_needs_consent, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    int slot = (int)node_integer(primary, "CLUSTER KEYSLOT k"), port = node_port(replica);
+    node_expect(primary, "OK", "SET k v");
+    take_over_without_slot(primary, replica, slot);
+    node_expect(replica, "OK", "CONFIG SET repl-backlog-ttl 1"); /* as an hour later */
+    wait_until(20000,
+        node_has_role(replica, "master") && node_info_is(replica, "second_repl_offset", "-1"));
+    const char *repair = scratch_printf("fix slots-not-served --accept-loss %d", slot);
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(repair)));
+    cr_expect(slotctl_printed("repair: don't start") && slotctl_printed("has 1 key in them"), "%s",
+        slotctl_output);
+    cr_expect_neq(slotctl("-p %d --yes fix slots-not-served", port), 0);
+    cr_expect(slotctl_printed("see slotctl check") && !slotctl_printed("First start"), "%s",
+        slotctl_output);
+    slotctl("-p %d --yes %s", port, repair);
+    wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
+}
+
 /* Source and target of a move die when only the source's replica has heard of the new owner. */
 Test(console_takeover, slot_that_neither_redis_replica_took_goes_to_its_keys, LONG_TEST)
 {
