@@ -268,14 +268,15 @@ unsigned data_set_count_databases(void)
     return store_databases(store);
 }
 
-/* Whether there are keys in slots that no other shard has. */
+/* Whether there are keys in slots that this node is importing, or that no other shard has. */
 static bool data_set_has_own_keys(const struct cluster_view *view)
 {
     uint16_t primary = view->nodes[view->myself].primary;
     bool found = false;
     for (unsigned number = 0; number < SLOT_COUNT && !found; number++) {
         uint16_t owner = view->owner[number];
-        if (owner != CLUSTER_NO_NODE && owner != view->myself && owner != primary)
+        if (owner != CLUSTER_NO_NODE && owner != view->myself && owner != primary &&
+            view->importing_from[number] == CLUSTER_NO_NODE)
             continue;
         for (unsigned database = 0; database < store_databases(store) && !found; database++) {
             struct slot *slot = store_slot(store, database, number);

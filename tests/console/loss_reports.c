@@ -1093,3 +1093,16 @@ Test(loss_reports, a_restart_without_keys_that_have_an_expiry_is_a_warning, LONG
     node_restart(node);
     expect_found(node_port(node), "keys-lost", "warning", "200 of 200");
 }
+
+/* An append-only file that began empty doesn't name its shard. */
+Test(loss_reports, a_restart_with_only_imported_keys_is_no_loss, CASE_TEST)
+{
+    cluster = cluster_start(2, 0, "appendonly yes\n");
+    struct node *target = cluster->nodes[1];
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(target, "OK", "ASKING");
+    node_expect(target, "OK", "SET {06S} value");
+    node_kill(target);
+    node_restart(target);
+    cr_expect(strstr(node_text(target, "INFO"), "loaded_from:aof"));
+}
