@@ -51,7 +51,9 @@ static void step_count_save(struct operation *operation, unsigned slot, uint32_t
     if (!count->has_keys && (count->file = move_record_create(&count->record)) == NULL)
         step_log(operation,
             "warning: slotctl can't write to its state directory, so it can't compare the keys if "
-            "this move is interrupted");
+            "this move fails or is interrupted. In that case, copy the data files of %s before you "
+            "continue, because they may have the last copy of lost keys",
+            count->record.names[MOVE_SOURCE]);
     count->has_keys = true;
     count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);

@@ -3,6 +3,7 @@
 #include "tests/support/choice.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 
@@ -63,4 +64,37 @@ Test(console_io_errors, no_lost_poll_hides_that_a_node_would_evict_keys, CASE_TE
         slotctl("-p %d --yes config set maxmemory-policy allkeys-lru", cluster_first_port(cluster));
         cr_assert(slotctl_printed("nothing was changed"), "%s", slotctl_output);
     }
+}
+
+Test(console_io_errors, keys_that_a_target_with_a_full_disk_has_kept_are_reported, CASE_TEST)
+{
+    const char *disk = small_disk_mount(1024);
+    struct cluster *cluster = cluster_start_nodes(1, 0, "");
+    struct node *source = cluster->nodes[0];
+    struct node *target = cluster->nodes[cluster->count++] =
+        node_start("cluster-enabled yes\nappendonly yes\nappendfsync always\ndir %s\n"
+                   "cluster-config-file %s\n",
+            disk, scratch_path("target.conf"));
+    cluster->primaries++;
+    cluster_form(cluster, CLUSTER_BY_COMMANDS);
+    node_expect(source, "100001", "SETRANGE {06S} 100000 x"); /* slot 0 */
+    node_expect(source, "OK", "CONFIG SET rdbcompression no");
+    small_disk_fill(disk);
+    cr_expect(slotctl("-p %d --move-method keys --yes reshard --to %d --range 0", node_port(source),
+                  node_port(target)) == 1 &&
+                  slotctl_printed("may reappear"),
+        "%s", slotctl_output);
+    cr_expect_eq(node_integer(source, "DBSIZE") + node_integer(target, "DBSIZE"), 2);
+}
+
+Test(console_io_errors, a_move_without_a_state_directory_names_the_files_to_keep, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "{06S}", 10);
+    setenv("XDG_STATE_HOME", "/dev/null", 1);
+    cr_expect(
+        slotctl("-p %d --yes reshard --to %d --range 0", port, node_port(cluster->nodes[1])) == 0 &&
+            slotctl_printed(scratch_printf("copy the data files of %d", port)),
+        "%s", slotctl_output);
 }
