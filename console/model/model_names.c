@@ -164,8 +164,7 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
     } else {
         error_set(error,
             "no node in the cluster is named \"%.*s\": use an address as slotctl status shows it, "
-            "a "
-            "port, or the first digits of an ID",
+            "a port, or the first digits of an ID",
             BYTES_SHOWN(name, 80));
     }
     return MODEL_NOBODY;

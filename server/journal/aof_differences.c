@@ -1,8 +1,8 @@
 /* "#TS:1700000000" says that the commands after it were written from that second on. It is in the
  * file but not in the journal; at a substitute, each has bytes that the other lacks. Such a
  * difference moves everything after it: the writer's shift decreases by the number of extra bytes
- * in the file. When the writer writes bytes again, it needs the differences
- * among them; therefore those after the keeper's offset are remembered.
+ * in the file. When the writer writes bytes again, it needs the differences among them; therefore
+ * those after the keeper's offset are remembered.
  *
  * "#REPL:ID:OFFSET" says that the commands after it are the replication stream with that ID from
  * that offset on. After a restart, this shows whether another node has all writes of the file

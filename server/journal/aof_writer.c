@@ -4,8 +4,8 @@
  * It has two readers. `reader` is at the next byte to write. `keeper` is at the last byte that is
  * known to be on disk, so the journal keeps everything in between. After a failed fsync the kernel
  * may drop pages that it could not write, and a second fsync would succeed; therefore the bytes
- * from the keeper on are written again, in place. If there are too many to keep (everysec under heavy load),
- * the file may have lost bytes, and a rewrite is due.
+ * from the keeper on are written again, in place. If there are too many to keep (everysec under
+ * heavy load), the file may have lost bytes, and a rewrite is due.
  *
  * If a write fails in the middle of a command, the file is truncated to the end of the last
  * complete one. While the disk fails nothing is lost: the journal keeps the bytes, the gate stays
