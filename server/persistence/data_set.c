@@ -268,24 +268,35 @@ unsigned data_set_count_databases(void)
     return store_databases(store);
 }
 
-/* Whether there are keys in slots that this node is importing, or that no other shard has. */
+static uint64_t data_set_count_in_slot(unsigned number)
+{
+    uint64_t keys = 0;
+    for (unsigned database = 0; database < store_databases(store); database++) {
+        struct slot *slot = store_slot(store, database, number);
+        slot_lock_acquire(&slot->lock);
+        keys += slot->table.used;
+        slot_lock_release(&slot->lock);
+    }
+    return keys;
+}
+
+/* Whether the slots of the keys suggest that they are this shard's. A primary needs one key in a slot
+ * that it is importing, or that no other shard has. A replica may have come from another shard,
+ * whose slots may be moving here, so most of its keys must be in this shard's slots. */
 static bool data_set_has_own_keys(const struct cluster_view *view)
 {
-    uint16_t primary = view->nodes[view->myself].primary;
-    bool found = false;
-    for (unsigned number = 0; number < SLOT_COUNT && !found; number++) {
+    const struct cluster_view_node *myself = &view->nodes[view->myself];
+    uint64_t own = 0, importing = 0, foreign = 0;
+    for (unsigned number = 0; number < SLOT_COUNT; number++) {
         uint16_t owner = view->owner[number];
-        if (owner != CLUSTER_NO_NODE && owner != view->myself && owner != primary &&
-            view->importing_from[number] == CLUSTER_NO_NODE)
-            continue;
-        for (unsigned database = 0; database < store_databases(store) && !found; database++) {
-            struct slot *slot = store_slot(store, database, number);
-            slot_lock_acquire(&slot->lock);
-            found = slot->table.used > 0;
-            slot_lock_release(&slot->lock);
-        }
+        if (owner == CLUSTER_NO_NODE || owner == view->myself || owner == myself->primary)
+            own += data_set_count_in_slot(number);
+        else if (view->importing_from[number] != CLUSTER_NO_NODE)
+            importing += data_set_count_in_slot(number);
+        else
+            foreign += data_set_count_in_slot(number);
     }
-    return found;
+    return myself->flags & NODE_REPLICA ? own > foreign : own + importing > 0;
 }
 
 /* Files of redis-server don't name a shard, nor does an append-only file that began empty. */

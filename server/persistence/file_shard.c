@@ -1,6 +1,7 @@
 #include "server/persistence/file_shard.h"
 
 #include "server/cluster/current_view.h"
+#include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/request/condition.h"
 #include <pthread.h>
@@ -77,8 +78,11 @@ bool file_shard_is_outdated(enum shard_file file)
     pthread_mutex_lock(&mutex);
     struct shard_field named = of_files[file];
     pthread_mutex_unlock(&mutex);
+    /* A file without the field is judged by the slots of its keys, which may yet move to the shard
+     * that this replica has joined. */
     if (!node_id_is_set(&data.shard))
-        return false;
+        return data.exists && !named.exists && file == SHARD_FILE_AOF &&
+               config_is(CONFIG_AOF_USE_RDB_PREAMBLE) && data_set_count_keys() > 0;
     /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file. */
     if (!named.exists)
         return file == SHARD_FILE_AOF && node_id_is_set(&data.provisional);

@@ -232,6 +232,56 @@ Test(last_copy_replica, replica_that_returns_from_another_shard_still_has_its_da
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* Returns a former primary, whose append-only file names no shard, after it has been sent to the
+ * second shard. It can't synchronize there, and has keys in slot 0. */
+static struct node *move_with_unnamed_file(struct cluster *cluster)
+{
+    struct node *moved = cluster->nodes[0], *other = cluster->nodes[1], *next = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    cluster_fill(cluster, "{06S}", 3);
+    wait_until(20000, node_in_sync(next, moved));
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(moved, "slave") && node_in_sync(moved, next) &&
+                          cluster_sees(other, next, "master"));
+    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(moved, "OK", "CLUSTER REPLICATE %s", node_id(other));
+    wait_until(20000, node_info_number(moved, "master_port") == node_port(other));
+    return moved;
+}
+
+static void expect_no_copy_after_restart(struct node *replica)
+{
+    node_kill(replica);
+    node_restart(replica);
+    cr_expect(node_info_is(replica, "loaded_from", "other"));
+    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+}
+
+Test(last_copy_replica, a_few_keys_in_slots_of_the_new_shard_are_no_copy, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "appendonly yes\naof-use-rdb-preamble no\n");
+    struct node *moved = move_with_unnamed_file(cluster), *other = cluster->nodes[1];
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(other));
+    node_text(other, "CLUSTER BUMPEPOCH");
+    wait_until(20000, strstr(cluster_nodes_line(moved, other), " 0 8192-") != NULL);
+    node_expect(moved, "OK", "CLUSTER SAVECONFIG");
+    expect_no_copy_after_restart(moved);
+}
+
+Test(last_copy_replica, keys_whose_slots_have_followed_a_replica_are_no_copy, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "appendonly yes\n");
+    struct node *moved = move_with_unnamed_file(cluster), *other = cluster->nodes[1];
+    wait_until(20000, node_info_number(moved, "aof_rewrites") > 0);
+    node_wait_aof_rewrite(moved);
+    node_expect(other, "OK", "CLUSTER DELSLOTSRANGE 0 8191");
+    node_expect(other, "OK", "CLUSTER ADDSLOTSRANGE 0 8191");
+    node_text(other, "CLUSTER BUMPEPOCH");
+    wait_until(20000, strstr(cluster_nodes_line(moved, other), " 0-16383") != NULL);
+    node_expect(moved, "OK", "CLUSTER SAVECONFIG");
+    expect_no_copy_after_restart(moved);
+}
+
 /* The sibling keeps its replication history in the reset, and Redis 8 also its shard ID. */
 static void join_former_sibling(bool can_sync)
 {
@@ -495,6 +545,36 @@ Test(last_copy_replica, replica_holds_back_an_outdated_one_of_its_own_history, C
     struct node *replica = restart_beside_full_replica(true);
     wait_until(30000, node_log_has(replica, "Waiting for another replica"));
     assert_for(2000, node_has_role(replica, "slave"));
+}
+
+/* The restarted primary has the offset of the outdated replica, which hasn't followed it since. */
+Test(last_copy_replica, replica_holds_back_one_at_the_offset_of_a_restarted_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(3, 2,
+        "repl-diskless-sync-delay 0\ncluster-node-timeout 5000\nrepl-ping-replica-period 3600\n"
+        "repl-timeout 7200\ncluster-replica-validity-factor 100\n");
+    struct node *primary = cluster->nodes[0], *newer = cluster->nodes[3],
+                *older = cluster->nodes[4];
+    node_stop(primary);
+    node_set_program(primary, node_find_peer("redis"));
+    node_restart(primary);
+    cluster_form(cluster, CLUSTER_BY_COMMANDS);
+    node_expect(primary, "OK", "SET {b}old 1");
+    disconnect_replica(older, primary);
+    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "OK", "SET {b}new 1");
+    wait_until(20000, node_in_sync(newer, primary) && knows_offset(newer, older));
+    node_expect(newer, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(primary, "1", "VADD {b}vectors VALUES 2 1 2 element"); /* unknown to slotd */
+    wait_until(20000, node_info_is(newer, "master_writes_refused", "1"));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(newer, "CLUSTER SHARDS"),
+                          scratch_printf("master, replication-offset, %s,",
+                              node_info(older, "slave_repl_offset"))) != NULL);
+    node_kill(primary);
+    wait_until(30000, node_log_has(older, "Waiting for another replica"));
+    assert_for(2000, node_has_role(older, "slave"));
 }
 
 /* Returns the replica while it is checking a snapshot of its primary, which is down. */
