@@ -541,8 +541,7 @@ static bool election_has_later_history(const struct cluster *cluster,
     const struct cluster_node *primary = sibling->primary;
     int64_t ended = MAX(cluster->now - replication->down_ms, 0);
     return primary->offset < replication->offset && primary->offset_time > ended &&
-           (sibling->offset == primary->offset ||
-               sibling->offset_changed > MAX(ended, primary->offset_fell));
+           sibling->offset_changed > MAX(ended, primary->offset_fell);
 }
 
 /* A replica that has refused writes is certain to lack some, so it doesn't stand. Siblings with
