@@ -109,7 +109,9 @@ const struct cli_command reshard_command = {
     .summary = "move slots and their keys to another primary",
     .description =
         "Moves slots to the primary given with --to. Clients can read and write all keys "
-        "throughout. If the target has replicas, the move waits for them to keep up, so that a "
+        "throughout, but while MIGRATE moves a slot, SORT patterns and scripts that use undeclared "
+        "keys may not find all of its keys. If the target has replicas, the move waits for them to "
+        "keep up, so that a "
         "failure of the target can lose only the keys that have just arrived. Ctrl-C cancels: "
         "moves in progress are finished or rolled back, and the other slots stay where they are. "
         "If a reshard was killed, slotctl resume continues it.",
