@@ -56,8 +56,9 @@ static void findings_find_no_replica(
             continue;
         const struct model_node *primary = model->nodes[shard->primary];
         struct finding *finding = finding_add(findings, row, model, shard->primary,
-            "%s has no working replica: if it fails, its %u slots become unavailable",
-            finding_node_name(model, shard->primary).text, shard->slot_count);
+            "%s has no working replica: if it fails, its %u %s unavailable",
+            finding_node_name(model, shard->primary).text, shard->slot_count,
+            shard->slot_count == 1 ? "slot becomes" : "slots become");
         for (unsigned m = 0; m < shard->member_count && finding->cause == NULL; m++)
             if (shard->members[m] != shard->primary)
                 finding->cause = finding_explaining(findings, &model->nodes[shard->members[m]]->id);

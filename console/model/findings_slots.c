@@ -104,7 +104,13 @@ static void findings_advise_recovery(struct finding *finding, const struct model
         finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
     else if (takeover_is_overdue(model, model->nodes[primary]))
         finding->repair = REPAIR_ASSIGN_SLOTS; /* for users who accept the loss of its keys */
-    memcpy(command, finding->advice, sizeof command);
+    if (recovery->replica != MODEL_NOBODY &&
+        recovery_follows_emptied_primary(model, model->nodes[recovery->replica]))
+        text_print(command, sizeof command, "%s exec CLUSTER REPLICATE %s, and then %s",
+            finding_command(model, model->nodes[recovery->replica]).text,
+            model->nodes[primary]->id.text, finding->advice);
+    else
+        memcpy(command, finding->advice, sizeof command);
     recovery_advise(model, primary, recovery, command, finding->advice, sizeof finding->advice);
 }
 
@@ -173,13 +179,29 @@ static void findings_advise_doubtful_successor(
     buffer_free(&command);
 }
 
-/* The other replicas, and the files of the primary, may have writes that the successor has
- * missed. */
+static void findings_advise_hiding_successor(
+    struct finding *finding, const struct model *model, int successor)
+{
+    struct buffer slots = { 0 };
+    format_ranges(finding->slots, 0, &slots);
+    finding_advise(finding,
+        "don't start %s yet: %s may have taken over from it without these slots, and has hidden "
+        "keys, which may be newer than its own. Run %s fix keys-hidden --merge %.*s, and then "
+        "slotctl check again",
+        finding->name, finding_node_name(model, successor).text,
+        finding_command(model, model->nodes[successor]).text, (int)slots.len, slots.data);
+    buffer_free(&slots);
+}
+
+/* The other replicas, and the files of the primary, may have writes that the successor has missed.
+ * If one of them is elected first, the successor deletes its own. */
 static void findings_advise_unaccepted(
     struct finding *finding, const struct model *model, int primary, int successor)
 {
-    struct recovery_holder holders[RECOVERY_OTHERS_MAX] = { { primary, RECOVERY_ON_DISK, false } };
-    unsigned count = 1;
+    struct recovery_holder holders[RECOVERY_OTHERS_MAX] = {
+        { successor, RECOVERY_IN_MEMORY, false }, { primary, RECOVERY_ON_DISK, false }
+    };
+    unsigned count = 2;
     for (int i = 0; i < (int)model->node_count && count < RECOVERY_OTHERS_MAX; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->replica && node_id_equal(&node->primary, &model->nodes[primary]->id))
@@ -259,6 +281,7 @@ static void findings_advise_takeover(
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
     int doubtful = recovery_find_doubtful_successor(model, index);
+    int hiding = recovery_find_hiding_successor(model, index);
     int unaccepted = recovery_find_unaccepted_successor(model, index);
     int loading = model_find_loading_replica(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
@@ -274,6 +297,8 @@ static void findings_advise_takeover(
         findings_advise_successor(finding, model, index, successor);
     else if (doubtful != MODEL_NOBODY)
         findings_advise_doubtful_successor(finding, model, index, doubtful);
+    else if (hiding != MODEL_NOBODY)
+        findings_advise_hiding_successor(finding, model, hiding);
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
              (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
         recovery_advise_during_load(model, index, loading, finding->advice, sizeof finding->advice);

@@ -609,6 +609,22 @@ static bool recovery_refuses_force(const struct model_node *replica)
            !replica->figures.link_up && replica->figures.link_down_for < 0;
 }
 
+/* slotd doesn't vote for a replica with offset 0 if its primary had a higher one. Redis and Valkey
+ * announce that offset after loading an append-only file, for example. */
+static bool recovery_is_denied_votes(
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
+{
+    bool has_slotd_voter = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        has_slotd_voter |= model->nodes[i]->slot_count > 0 &&
+                           !model_node_is_lost(model->nodes[i]) &&
+                           model_node_is_slotd(model->nodes[i]);
+    bool had_offset =
+        recovery_last_known(primary).offset > 0 || model_shards_offset(model, &primary->id) > 0;
+    return has_slotd_voter && !model_node_is_slotd(replica) && replica->figures_at != 0 &&
+           (replica->figures.has_no_offset || (replica->figures.offset == 0 && had_offset));
+}
+
 /* A node that has restarted from an append-only file, or as a primary, no longer has its shard's
  * replication ID. */
 static bool recovery_may_have_newer_file(const struct recovery *recovery,
@@ -724,8 +740,10 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         }
     }
     recovery.takes_over = recovery.disk != RECOVERY_DISK_FULL && recovery.copy != RECOVERY_NO_COPY;
-    recovery.can_be_elected = recovery.has_votes && recovery.copy != RECOVERY_NO_COPY &&
-                              !recovery_refuses_force(model->nodes[recovery.replica]);
+    recovery.can_be_elected =
+        recovery.has_votes && recovery.copy != RECOVERY_NO_COPY &&
+        !recovery_refuses_force(model->nodes[recovery.replica]) &&
+        !recovery_is_denied_votes(model, node, model->nodes[recovery.replica]);
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.other_count == 0 &&
         !recovery.drops_keys && recovery.strays == 0 &&
@@ -813,6 +831,17 @@ int recovery_find_successor(const struct model *model, int primary)
 int recovery_find_doubtful_successor(const struct model *model, int primary)
 {
     return recovery_find_heir(model, primary, false);
+}
+
+int recovery_find_hiding_successor(const struct model *model, int primary)
+{
+    if (model_node_responds(model->nodes[primary]) ||
+        model_best_replica(model, model->nodes[primary]) != MODEL_NOBODY)
+        return MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->hidden_keys > 0 && recovery_may_be_successor(model, primary, i))
+            return i;
+    return MODEL_NOBODY;
 }
 
 /* An outdated primary claims the slots, too, but doesn't know of the newer epoch. A second

@@ -93,6 +93,9 @@ int recovery_find_successor(const struct model *model, int primary);
 /* The same for a node whose second replication ID is gone, as after a restart or repl-backlog-ttl.
  * Nothing shows then that it has the primary's last writes. */
 int recovery_find_doubtful_successor(const struct model *model, int primary);
+/* A node that may be such a successor, but whose keys in these slots would be hidden
+ * (hidden_keys.h); or MODEL_NOBODY. */
+int recovery_find_hiding_successor(const struct model *model, int primary);
 /* A former replica with keys that has taken over from this lost primary with an older config epoch,
  * so that no other node accepts it (see model_node_reuses_votes); or MODEL_NOBODY. */
 int recovery_find_unaccepted_successor(const struct model *model, int primary);
@@ -167,6 +170,8 @@ bool recovery_has_replayed_all(const struct model_node *primary, const struct mo
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the replica follows a primary that another node has replaced. */
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);
+/* Whether it also knows that this primary has no slots any more, so a takeover would get none. */
+bool recovery_follows_emptied_primary(const struct model *model, const struct model_node *node);
 /* Whether a node without slots answers, is cut off from the others or still follows a primary that
  * has been replaced, and may have writes that no running primary has. It deletes them when it
  * rejoins its shard. */

@@ -339,6 +339,14 @@ bool recovery_has_missed_failover(const struct model *model, const struct model_
     return model->nodes[primary]->replica || !slot_set_is_empty(&former);
 }
 
+bool recovery_follows_emptied_primary(const struct model *model, const struct model_node *node)
+{
+    if (!node->has_view || !recovery_has_missed_failover(model, node))
+        return false;
+    struct slot_set slots = model_view_slots(&node->view, &node->primary);
+    return slot_set_is_empty(&slots);
+}
+
 bool recovery_is_isolated_with_writes(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];

@@ -33,6 +33,7 @@ static const char *const setting_names[] = {
     [SETTING_SERVE_STALE] = "replica-serve-stale-data",
     [SETTING_PING_PERIOD] = "repl-ping-replica-period",
     [SETTING_DISKLESS_SYNC] = "repl-diskless-sync",
+    [SETTING_DISKLESS_LOAD] = "repl-diskless-load",
     [SETTING_RDB_FORMAT] = "rdb-format",
     [SETTING_AOF_PREAMBLE] = "aof-use-rdb-preamble",
     [SETTING_ON_SIGTERM] = "shutdown-on-sigterm",

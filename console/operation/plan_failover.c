@@ -242,6 +242,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         struct error first;
         bool endangers = majority_endangers_others(model, primary, NULL, &first);
         plan_failover_add_losses(plan, &recovery);
+        if (mode == PLAN_FAILOVER_FORCE && recovery.has_votes && !recovery.can_be_elected)
+            plan_note(plan,
+                "warning: %s reports no replication offset, so this may need --takeover",
+                plan->nodes[to].name);
         if (endangers) {
             plan_add_loss(plan, "Another shard may lose keys.");
             plan_note(plan, "it is safer to %s", first.text);

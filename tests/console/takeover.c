@@ -748,6 +748,90 @@ Test(console_takeover, redis_successor_without_its_history_needs_consent, LONG_T
     wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
 }
 
+Test(console_takeover, hidden_keys_of_a_successor_are_revealed_before_any_restart, CASE_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    int port = node_port(replica);
+    node_expect(primary, "OK", "SET {06S} v"); /* slot 0 */
+    take_over_without_slot(primary, replica, 0);
+    node_expect(replica, "OK", "CONFIG SET repl-backlog-ttl 1");
+    wait_until(20000, node_info_is(replica, "second_repl_offset", "-1"));
+    wait_until(
+        30000, (slotctl("-p %d check", port), slotctl_printed("fix keys-hidden --merge 0,")));
+    cr_expect_eq(slotctl("-p %d --yes fix keys-hidden --merge 0", port), 0, "%s", slotctl_output);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("fix slots-not-served --accept-loss 0"), "%s", slotctl_output);
+    slotctl("-p %d --yes fix slots-not-served --accept-loss 0", port);
+    wait_until(20000, strcmp(node_text(replica, "GET {06S}"), "v") == 0);
+}
+
+/* Redis 8 keeps following a node that has become a replica of a primary that is down. */
+Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
+{
+    setenv("SERVER", node_find_peer("redis"), 1);
+    struct cluster *cluster = cluster_start(3, 2, "repl-diskless-sync-delay 0\n");
+    struct node *old = cluster->nodes[0], *late = cluster->nodes[3], *next = cluster->nodes[4];
+    const char *id = node_id(next);
+    int port = node_port(late);
+    node_expect(old, "OK", "SET b v");
+    wait_until(20000, node_in_sync(late, old) && node_in_sync(next, old));
+    node_expect(late, "OK", "SAVE");
+    node_kill(late);
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(old, "slave") && node_in_sync(old, next));
+    node_kill(old);
+    node_kill(next);
+    node_restart(old);
+    node_restart(late);
+    const char *command = scratch_printf("exec CLUSTER REPLICATE %s", id);
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(command)));
+    cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
+                  slotctl_printed("would take over no slots"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes %s", port, command), 0, "%s", slotctl_output);
+    wait_until(20000, strstr(cluster_nodes_line(cluster->nodes[1], late), id) != NULL);
+    cr_expect_eq(slotctl("-p %d --yes fix slots-not-served --accept-loss 0-5460", port), 0, "%s",
+        slotctl_output);
+    wait_until(20000, strcmp(node_text(late, "GET b"), "v") == 0);
+}
+
+Test(console_takeover, a_redis_replica_without_an_offset_needs_no_votes_of_slotd, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(1 | 1 << 3, 3, 1, "appendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET b v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    for (int voter = 1; voter < 3; voter++)
+        wait_until(20000, strstr(node_text(cluster->nodes[voter], "CLUSTER SHARDS"),
+                              scratch_printf("master, replication-offset, %s,",
+                                  node_info(primary, "master_repl_offset"))) != NULL);
+    node_stop(replica);
+    node_kill(primary);
+    node_restart(replica);
+    wait_until(20000, cluster_sees(cluster->nodes[1], primary, "fail") &&
+                          cluster_sees(cluster->nodes[2], primary, "fail"));
+    cr_expect_eq(slotctl("-p %d --yes fix slots-not-served --accept-loss 0-5460",
+                     node_port(cluster->nodes[1])),
+        0, "%s", slotctl_output);
+    wait_until(20000, strcmp(node_text(replica, "GET b"), "v") == 0);
+}
+
+Test(console_takeover, the_file_of_a_replica_with_diskless_load_is_copied_before_save, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(
+        3, 1, 1, "repl-diskless-load swapdb\nrepl-diskless-sync-delay 0\nsave 3600 1\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET b v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    wait_until(30000, (slotctl("-p %d check", node_port(replica)), slotctl_printed("Run SAVE on")));
+    cr_expect(slotctl_printed("copy its files before SAVE overwrites them"), "%s", slotctl_output);
+}
+
 /* Source and target of a move die when only the source's replica has heard of the new owner. */
 Test(console_takeover, slot_that_neither_redis_replica_took_goes_to_its_keys, LONG_TEST)
 {
