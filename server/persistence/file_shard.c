@@ -1,7 +1,6 @@
 #include "server/persistence/file_shard.h"
 
 #include "server/cluster/current_view.h"
-#include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/request/condition.h"
 #include <pthread.h>
@@ -27,6 +26,14 @@ static bool file_shard_is_replica(void)
     bool is_replica = view && view->nodes[view->myself].flags & NODE_REPLICA;
     current_view_release(view);
     return is_replica || condition_all() & CONDITION_REPLICA;
+}
+
+static bool file_shard_has_joined(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool has_joined = view && view->joined_shard > 0;
+    current_view_release(view);
+    return has_joined;
 }
 
 /* The ID is read first: a node that joins another shard has noted that it lacks the data before the
@@ -78,14 +85,13 @@ bool file_shard_is_outdated(enum shard_file file)
     pthread_mutex_lock(&mutex);
     struct shard_field named = of_files[file];
     pthread_mutex_unlock(&mutex);
-    /* A file without the field is judged by the slots of its keys, which may yet move to the shard
-     * that this replica has joined. */
     if (!node_id_is_set(&data.shard))
-        return data.exists && !named.exists && file == SHARD_FILE_AOF &&
-               config_is(CONFIG_AOF_USE_RDB_PREAMBLE) && data_set_count_keys() > 0;
-    /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file. */
+        return false;
+    /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file.
+     * And on a node that has joined a shard, an AOF without the field counts as older than that. */
     if (!named.exists)
-        return file == SHARD_FILE_AOF && node_id_is_set(&data.provisional);
+        return file == SHARD_FILE_AOF &&
+               (node_id_is_set(&data.provisional) || file_shard_has_joined());
     return !node_id_equal(&named.shard, &data.shard) ||
            !node_id_equal(&named.provisional, &data.provisional);
 }

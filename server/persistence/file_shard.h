@@ -17,8 +17,7 @@ void file_shard_begin_snapshot(struct rdb_preamble *preamble);
 void file_shard_note_written(enum shard_file file);
 /* The data has been loaded from this file. In the thread that has read it. */
 void file_shard_note_loaded(enum shard_file file);
-/* Whether this node has all data of its shard, and the file says otherwise; or has the keys of
- * another shard, and its append-only file doesn't say so. */
+/* Whether this node has all data of its shard, and the file says otherwise. */
 bool file_shard_is_outdated(enum shard_file file);
 
 #endif

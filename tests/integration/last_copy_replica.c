@@ -5,6 +5,7 @@
 #include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <unistd.h>
@@ -232,54 +233,74 @@ Test(last_copy_replica, replica_that_returns_from_another_shard_still_has_its_da
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
-/* Returns a former primary, whose append-only file names no shard, after it has been sent to the
- * second shard. It can't synchronize there, and has keys in slot 0. */
-static struct node *move_with_unnamed_file(struct cluster *cluster)
+/* Makes the first of two primaries a replica. Its append-only file began empty, so it names no
+ * shard. */
+static void demote_with_unnamed_file(struct cluster *cluster)
 {
-    struct node *moved = cluster->nodes[0], *other = cluster->nodes[1], *next = cluster->nodes[2];
+    struct node *old = cluster->nodes[0], *next = cluster->nodes[2];
     cluster_fill(cluster, "k", KEYS);
-    cluster_fill(cluster, "{06S}", 3);
-    wait_until(20000, node_in_sync(next, moved));
+    wait_until(20000, node_in_sync(next, old));
     node_expect(next, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_has_role(moved, "slave") && node_in_sync(moved, next) &&
-                          cluster_sees(other, next, "master"));
-    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
-    node_expect(moved, "OK", "CLUSTER REPLICATE %s", node_id(other));
-    wait_until(20000, node_info_number(moved, "master_port") == node_port(other));
-    return moved;
-}
-
-static void expect_no_copy_after_restart(struct node *replica)
-{
-    node_kill(replica);
-    node_restart(replica);
-    cr_expect(node_info_is(replica, "loaded_from", "other"));
-    node_expect(replica, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
-}
-
-Test(last_copy_replica, a_few_keys_in_slots_of_the_new_shard_are_no_copy, CASE_TEST)
-{
-    struct cluster *cluster = cluster_start(2, 1, "appendonly yes\naof-use-rdb-preamble no\n");
-    struct node *moved = move_with_unnamed_file(cluster), *other = cluster->nodes[1];
-    node_expect(other, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(other));
-    node_text(other, "CLUSTER BUMPEPOCH");
-    wait_until(20000, strstr(cluster_nodes_line(moved, other), " 0 8192-") != NULL);
-    node_expect(moved, "OK", "CLUSTER SAVECONFIG");
-    expect_no_copy_after_restart(moved);
+    wait_until(20000, node_has_role(old, "slave") && node_in_sync(old, next) &&
+                          cluster_sees(cluster->nodes[1], next, "master"));
 }
 
 Test(last_copy_replica, keys_whose_slots_have_followed_a_replica_are_no_copy, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 1, "appendonly yes\n");
-    struct node *moved = move_with_unnamed_file(cluster), *other = cluster->nodes[1];
-    wait_until(20000, node_info_number(moved, "aof_rewrites") > 0);
-    node_wait_aof_rewrite(moved);
+    struct node *moved = cluster->nodes[0], *other = cluster->nodes[1];
+    demote_with_unnamed_file(cluster);
+    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(moved, "OK", "CLUSTER REPLICATE %s", node_id(other));
     node_expect(other, "OK", "CLUSTER DELSLOTSRANGE 0 8191");
     node_expect(other, "OK", "CLUSTER ADDSLOTSRANGE 0 8191");
     node_text(other, "CLUSTER BUMPEPOCH");
     wait_until(20000, strstr(cluster_nodes_line(moved, other), " 0-16383") != NULL);
-    node_expect(moved, "OK", "CLUSTER SAVECONFIG");
-    expect_no_copy_after_restart(moved);
+    node_stop(moved);
+    node_restart(moved);
+    cr_expect(node_info_is(moved, "loaded_from", "other"));
+    node_expect(moved, "-ERR This replica has never completed*", "CLUSTER FAILOVER FORCE");
+}
+
+Test(last_copy_replica, keys_of_a_shard_that_has_given_most_slots_away_are_a_copy, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 1, "appendonly yes\n");
+    struct node *replica = cluster->nodes[0], *other = cluster->nodes[1];
+    demote_with_unnamed_file(cluster);
+    node_kill(cluster->nodes[2]);
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_expect(other, "OK", "CLUSTER DELSLOTSRANGE 1000 8191");
+    node_expect(other, "OK", "CLUSTER ADDSLOTSRANGE 1000 8191");
+    node_text(other, "CLUSTER BUMPEPOCH");
+    wait_until(20000, strstr(cluster_nodes_line(replica, other), " 1000-16383") != NULL);
+    node_stop(replica);
+    node_restart(replica);
+    cr_expect(node_info_is(replica, "loaded_from", "aof"));
+}
+
+/* Without save points, a full synchronization leaves the old RDB file in place. */
+Test(last_copy_replica, an_rdb_file_from_a_former_shard_is_no_copy, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(1 << 2, 2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *moved = cluster->nodes[2], *other = cluster->nodes[1];
+    cluster_fill(cluster, "{06S}", 3); /* slot 0 */
+    wait_until(20000, node_in_sync(moved, cluster->nodes[0]));
+    node_expect(moved, "OK", "SAVE");
+    node_stop(moved);
+    node_set_program(moved, server_path());
+    node_restart(moved);
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(other));
+    node_text(other, "CLUSTER BUMPEPOCH");
+    wait_until(20000, strstr(cluster_nodes_line(moved, other), " 0 8192-") != NULL);
+    node_expect(moved, "OK", "CLUSTER REPLICATE %s", node_id(other));
+    wait_until(20000, node_in_sync(moved, other) && cluster_is_healthy(cluster));
+    node_expect(moved, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(other, "slave") && node_in_sync(other, moved));
+    node_pause(other); /* so that it doesn't replace the data before the test has looked */
+    node_pause(cluster->nodes[3]);
+    node_kill(moved);
+    node_restart(moved);
+    cr_expect(node_info_is(moved, "loaded_from", "other"));
 }
 
 /* The sibling keeps its replication history in the reset, and Redis 8 also its shard ID. */
