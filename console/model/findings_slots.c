@@ -96,19 +96,44 @@ static bool findings_depends_on_stuck(int primary, int stuck, const struct recov
 }
 
 /* Offers the takeover, but gives the safest option first. */
+/* For a replica that doesn't know the slots of the lost primary. Only that node could tell it. */
+static void findings_advise_uninformed(struct finding *finding, const struct model *model,
+    int primary, const struct recovery *recovery)
+{
+    struct recovery_holder holders[2 + RECOVERY_OTHERS_MAX] = {
+        { recovery->replica, RECOVERY_IN_MEMORY, false }, { primary, RECOVERY_ON_DISK, false }
+    };
+    memcpy(holders + 2, recovery->others, recovery->other_count * sizeof *holders);
+    finding_advise(finding,
+        "don't start %s yet, because that would replace the keys of %s, which has missed a "
+        "failover and can't take over these slots. First %s. Then start %s again, and restore "
+        "the missing keys",
+        finding->name, finding_node_name(model, recovery->replica).text,
+        recovery_backup_describe(model, holders, 2 + recovery->other_count).text, finding->name);
+}
+
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
     char command[sizeof finding->advice];
-    if (recovery->replica != MODEL_NOBODY)
+    const struct model_node *replica =
+        recovery->replica != MODEL_NOBODY ? model->nodes[recovery->replica] : NULL;
+    bool gets_none =
+        recovery->copy != RECOVERY_NO_COPY && recovery_would_get_no_slots(model, replica);
+    const struct model_view_line *line =
+        gets_none ? model_find_line(model, recovery->replica, primary) : NULL;
+    if (gets_none &&
+        (line == NULL || line->node->range_count == 0 || !(line->node->flags & NODE_PRIMARY))) {
+        findings_advise_uninformed(finding, model, primary, recovery);
+        return;
+    }
+    if (replica != NULL)
         finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
     else if (takeover_is_overdue(model, model->nodes[primary]))
         finding->repair = REPAIR_ASSIGN_SLOTS; /* for users who accept the loss of its keys */
-    if (recovery->replica != MODEL_NOBODY &&
-        recovery_follows_emptied_primary(model, model->nodes[recovery->replica]))
+    if (gets_none)
         text_print(command, sizeof command, "%s exec CLUSTER REPLICATE %s, and then %s",
-            finding_command(model, model->nodes[recovery->replica]).text,
-            model->nodes[primary]->id.text, finding->advice);
+            finding_command(model, replica).text, model->nodes[primary]->id.text, finding->advice);
     else
         memcpy(command, finding->advice, sizeof command);
     recovery_advise(model, primary, recovery, command, finding->advice, sizeof finding->advice);
@@ -169,7 +194,8 @@ static void findings_advise_doubtful_successor(
     format_ranges(finding->slots, 0, &command);
     finding_advise(finding,
         "don't start %s yet: %s has taken over from it without these slots, and has %s in them, "
-        "but may lack its last writes. First %s (if a copy has newer values, use --replace, which "
+        "but may lack some keys or writes. First %s (if a copy has newer values, use --replace, "
+        "which "
         "undoes later changes). If %s was writing a complete append-only file, start it again with "
         "appendonly yes. Otherwise, assign the slots to %s: %.*s",
         finding->name, name.text,

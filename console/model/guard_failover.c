@@ -229,9 +229,9 @@ bool guard_check_take_over(
             "keys of both nodes, run SAVE on %s at once and copy its RDB file, because it may be "
             "about to synchronize. Then run slotctl check",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
-    if (recovery_follows_emptied_primary(model, model->nodes[request->node]))
+    if (recovery_would_get_no_slots(model, model->nodes[request->node]))
         return error_set(error,
-            "%s still follows %s, which has become a replica, so it would take over no slots. See "
+            "%s knows its primary %s as a node without slots, so it would take over no slots. See "
             "slotctl check",
             finding_node_name(model, request->node).text, finding_node_name(model, primary).text);
     if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)

@@ -795,12 +795,11 @@ static bool recovery_has_remainder(const struct model_node *node, const struct m
     for (size_t i = 0; i < node->stray_count; i++)
         with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
     return (with_keys > 0 && with_keys == lost->slot_count) ||
-           (lost->slot_count == 1 && node->figures.second_offset > 0 &&
-               slot_set_next_range(&lost->slots, &first, &last) &&
+           (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
                !recovery_knows_owner(&node->view, first));
 }
 
-static int recovery_find_heir(const struct model *model, int primary, bool has_history)
+static int recovery_find_heir(const struct model *model, int primary, bool is_certain)
 {
     const struct model_node *lost = model->nodes[primary];
     int successor = MODEL_NOBODY;
@@ -810,11 +809,13 @@ static int recovery_find_heir(const struct model *model, int primary, bool has_h
         model_best_replica(model, lost) != MODEL_NOBODY)
         return MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (!recovery_may_be_successor(model, primary, i) ||
-            (model->nodes[i]->figures.second_offset > 0) != has_history ||
-            !recovery_has_remainder(model->nodes[i], lost))
+        const struct model_node *node = model->nodes[i];
+        if (!recovery_may_be_successor(model, primary, i))
             continue;
-        int64_t keys = model_node_count_strays(model->nodes[i], &lost->slots);
+        int64_t keys = model_node_count_strays(node, &lost->slots);
+        bool has_all = node->figures.second_offset > 0 && recovery_has_remainder(node, lost);
+        if (is_certain ? !has_all : has_all || keys == 0)
+            continue;
         if (keys > most) {
             successor = i;
             most = keys;

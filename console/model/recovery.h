@@ -90,8 +90,8 @@ int recovery_find_unread_replica(const struct model *model, const struct recover
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
-/* The same for a node whose second replication ID is gone, as after a restart or repl-backlog-ttl.
- * Nothing shows then that it has the primary's last writes. */
+/* The same for a node that has keys in these slots, but may lack some: it has none in some slots,
+ * or its second replication ID is gone, as after a restart or repl-backlog-ttl. */
 int recovery_find_doubtful_successor(const struct model *model, int primary);
 /* A node that may be such a successor, but whose keys in these slots would be hidden
  * (hidden_keys.h); or MODEL_NOBODY. */
@@ -170,8 +170,9 @@ bool recovery_has_replayed_all(const struct model_node *primary, const struct mo
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the replica follows a primary that another node has replaced. */
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);
-/* Whether it also knows that this primary has no slots any more, so a takeover would get none. */
-bool recovery_follows_emptied_primary(const struct model *model, const struct model_node *node);
+/* Whether its shard has slots, but the replica knows none as its primary's, as after a failover that
+ * it has missed. */
+bool recovery_would_get_no_slots(const struct model *model, const struct model_node *node);
 /* Whether a node without slots answers, is cut off from the others or still follows a primary that
  * has been replaced, and may have writes that no running primary has. It deletes them when it
  * rejoins its shard. */

@@ -17,14 +17,15 @@ static enum recovery_place recovery_backup_place_of(
                : holder->place;
 }
 
-/* Whether a node's RDB file may have keys that aren't in its memory. A diskless load replaces only
- * the latter, and CONFIG GET may not show whether it is enabled. */
-static bool recovery_backup_has_other_file(const struct model *model, int index)
+/* A diskless load replaces only the keys in memory, and CONFIG GET may not show whether it is
+ * enabled. */
+const char *recovery_backup_warn_of_save(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    return node->figures.has_no_offset || !guard_check_save(model, index, NULL) ||
-           (!model_node_is_slotd(node) &&
-               strcmp(node->settings.values[SETTING_DISKLESS_LOAD], "disabled") != 0);
+    bool may_differ = node->figures.has_no_offset || !guard_check_save(model, index, NULL) ||
+                      (!model_node_is_slotd(node) &&
+                          strcmp(node->settings.values[SETTING_DISKLESS_LOAD], "disabled") != 0);
+    return may_differ ? "; copy its files before SAVE overwrites them" : "";
 }
 
 /* What the user should know about the copy, in parentheses; or nothing. */
@@ -42,9 +43,7 @@ static void recovery_backup_add_details(
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
         buffer_printf(out, " (%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
-            recovery_backup_has_other_file(model, holder->node)
-                ? "; copy its files before SAVE overwrites them"
-                : "",
+            recovery_backup_warn_of_save(model, holder->node),
             model_node_has_disk_error(node) || node->has_unsaved_conf
                 ? "; first block its connection to the primary, and then fix its disk errors"
                 : "",

@@ -11,6 +11,9 @@ struct recovery_backup {
     char text[1500];
 };
 
+/* A clause that follows the node's key count if its RDB file may have keys that aren't in its
+ * memory; otherwise "". */
+const char *recovery_backup_warn_of_save(const struct model *model, int index);
 /* For these nodes. Of many nodes, only the first few are named. */
 struct recovery_backup recovery_backup_describe(
     const struct model *model, const struct recovery_holder *holders, unsigned count);

@@ -339,9 +339,11 @@ bool recovery_has_missed_failover(const struct model *model, const struct model_
     return model->nodes[primary]->replica || !slot_set_is_empty(&former);
 }
 
-bool recovery_follows_emptied_primary(const struct model *model, const struct model_node *node)
+bool recovery_would_get_no_slots(const struct model *model, const struct model_node *node)
 {
-    if (!node->has_view || !recovery_has_missed_failover(model, node))
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    if (!node->replica || !node->has_view || primary == MODEL_NOBODY ||
+        model->nodes[primary]->slot_count == 0)
         return false;
     struct slot_set slots = model_view_slots(&node->view, &node->primary);
     return slot_set_is_empty(&slots);

@@ -789,9 +789,12 @@ static struct recovery_backup recovery_advise_on_unreachable(
     if (nodes[count - 1] != primary && recovery->copy != RECOVERY_NO_COPY &&
         model->nodes[recovery->replica]->figures.keys != 0)
         len += text_print(text.text + len, sizeof text.text - len,
-            "A replica can be elected with older data when it returns, so first run SAVE on %s and "
+            "A replica can be elected with older data when it returns, so first run SAVE on %s "
+            "(%s%s) and "
             "copy its RDB file. ",
-            finding_node_name(model, recovery->replica).text);
+            finding_node_name(model, recovery->replica).text,
+            format_keys(&(struct format){ "" }, model->nodes[recovery->replica]->figures.keys),
+            recovery_backup_warn_of_save(model, recovery->replica));
     const char *race = recovery_advise_on_race(model, primary);
     text_print(text.text + len, sizeof text.text - len, "%s%s repeat slotctl check. Otherwise, ",
         race[0] != '\0' ? race : "If you can, get the unreachable node to answer again",

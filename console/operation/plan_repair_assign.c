@@ -386,6 +386,8 @@ static void plan_repair_add_claim(
     struct plan_step *step = plan_add_step(repair->plan, PLAN_CLAIM, node, PLAN_NO_NODE);
     step->slots = memory_copy(slots, sizeof *slots);
     step->keys = model_node_count_strays(repair->model->nodes[owner], slots);
+    if (step->keys == 0) /* the slots of hidden keys are unknown */
+        step->keys = repair->model->nodes[owner]->hidden_keys;
     repair->plan->nodes[node].slots_after += slot_set_count(slots);
 }
 

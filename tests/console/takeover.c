@@ -767,13 +767,40 @@ Test(console_takeover, hidden_keys_of_a_successor_are_revealed_before_any_restar
     wait_until(20000, strcmp(node_text(replica, "GET {06S}"), "v") == 0);
 }
 
-/* Redis 8 keeps following a node that has become a replica of a primary that is down. */
-Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
+Test(console_takeover, hidden_keys_of_a_successor_are_not_reported_as_lost, CASE_TEST)
 {
-    setenv("SERVER", node_find_peer("redis"), 1);
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    node_expect(cluster->nodes[0], "OK", "SET {06S} v");
+    take_over_without_slot(cluster->nodes[0], cluster->nodes[3], 0);
+    expect_slot_is_given_to(cluster, cluster->nodes[3], 0);
+    cr_expect(!slotctl_printed("no keys were found"), "%s", slotctl_output);
+}
+
+Test(console_takeover, a_successor_with_keys_in_only_some_slots_is_saved_first, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    int port = node_port(replica);
+    node_expect(primary, "OK", "SET {06S} v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER DELSLOTS 0 1");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed("--accept-loss 0-1")));
+    cr_expect(slotctl_printed(scratch_printf("run SAVE on %d", port)), "%s", slotctl_output);
+    slotctl("-p %d --yes fix slots-not-served --accept-loss 0-1", port);
+    wait_until(20000, strcmp(node_text(replica, "GET {06S}"), "v") == 0);
+}
+
+/* Node 3 has the only copy of a key, and was down when node 4 took over. That node is down now, and
+ * the first primary has restarted as its replica. */
+static struct cluster *miss_failover(const char *peer, const char *advice)
+{
+    setenv("SERVER", node_find_peer(peer), 1);
     struct cluster *cluster = cluster_start(3, 2, "repl-diskless-sync-delay 0\n");
     struct node *old = cluster->nodes[0], *late = cluster->nodes[3], *next = cluster->nodes[4];
-    const char *id = node_id(next);
     int port = node_port(late);
     node_expect(old, "OK", "SET b v");
     wait_until(20000, node_in_sync(late, old) && node_in_sync(next, old));
@@ -785,12 +812,23 @@ Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE
     node_kill(next);
     node_restart(old);
     node_restart(late);
-    const char *command = scratch_printf("exec CLUSTER REPLICATE %s", id);
-    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(command)));
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(advice)));
     cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
                   slotctl_printed("would take over no slots"),
         "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes %s", port, command), 0, "%s", slotctl_output);
+    return cluster;
+}
+
+/* Redis 8 keeps following a node that has become a replica of a primary that is down. */
+Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
+{
+    struct cluster *cluster = miss_failover("redis", "exec CLUSTER REPLICATE");
+    struct node *late = cluster->nodes[3];
+    const char *id =
+        scratch_printf("%.40s", strstr(cluster_nodes_line(late, cluster->nodes[0]), "slave ") + 6);
+    int port = node_port(late);
+    cr_expect_eq(
+        slotctl("-p %d --yes exec CLUSTER REPLICATE %s", port, id), 0, "%s", slotctl_output);
     wait_until(20000, strstr(cluster_nodes_line(cluster->nodes[1], late), id) != NULL);
     cr_expect_eq(slotctl("-p %d --yes fix slots-not-served --accept-loss 0-5460", port), 0, "%s",
         slotctl_output);
@@ -823,13 +861,19 @@ Test(console_takeover, a_redis_replica_without_an_offset_needs_no_votes_of_slotd
 Test(console_takeover, the_file_of_a_replica_with_diskless_load_is_copied_before_save, CASE_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(
-        3, 1, 1, "repl-diskless-load swapdb\nrepl-diskless-sync-delay 0\nsave 3600 1\n");
+        7, 1, 2, "repl-diskless-load swapdb\nrepl-diskless-sync-delay 0\nsave 3600 1\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     node_expect(primary, "OK", "SET b v");
     wait_until(20000, node_in_sync(replica, primary));
+    node_pause(cluster->nodes[2]);
     node_kill(primary);
-    wait_until(30000, (slotctl("-p %d check", node_port(replica)), slotctl_printed("Run SAVE on")));
-    cr_expect(slotctl_printed("copy its files before SAVE overwrites them"), "%s", slotctl_output);
+    const char *first = "first run SAVE on";
+    wait_until(30000, (slotctl("-p %d check", node_port(replica)), slotctl_printed(first)));
+    const char *step = scratch_printf(
+        "SAVE on %d (1 key; copy its files before SAVE overwrites them)", node_port(replica));
+    const char *found = strstr(slotctl_output, step);
+    cr_expect(found == strstr(slotctl_output, "SAVE on") && strstr(found + 1, step), "%s",
+        slotctl_output);
 }
 
 /* Source and target of a move die when only the source's replica has heard of the new owner. */

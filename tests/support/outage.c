@@ -141,7 +141,7 @@ void outage_expect_recovery_advice(struct model *model, const char *part, bool e
 {
     int primary = fake_cluster_find(model, 7001);
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
-    char advice[1000];
+    char advice[sizeof(struct finding){ 0 }.advice];
     recovery_advise(model, primary, &recovery, "", advice, sizeof advice);
     cr_expect_eq(strstr(advice, part) != NULL, expected, "%s", advice);
 }
