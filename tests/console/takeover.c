@@ -794,13 +794,13 @@ Test(console_takeover, a_successor_with_keys_in_only_some_slots_is_saved_first, 
     wait_until(20000, strcmp(node_text(replica, "GET {06S}"), "v") == 0);
 }
 
-/* Node 3 has the only copy of a key, and was down when node 4 took over. That node is down now, and
- * the first primary has restarted as its replica. */
-static struct cluster *miss_failover(const char *peer, const char *advice)
+/* Redis 8 keeps following a node that has become a replica of a primary that is down. */
+Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
 {
-    setenv("SERVER", node_find_peer(peer), 1);
+    setenv("SERVER", node_find_peer("redis"), 1);
     struct cluster *cluster = cluster_start(3, 2, "repl-diskless-sync-delay 0\n");
     struct node *old = cluster->nodes[0], *late = cluster->nodes[3], *next = cluster->nodes[4];
+    const char *id = node_id(next), *command = scratch_printf("exec CLUSTER REPLICATE %s", id);
     int port = node_port(late);
     node_expect(old, "OK", "SET b v");
     wait_until(20000, node_in_sync(late, old) && node_in_sync(next, old));
@@ -812,27 +812,34 @@ static struct cluster *miss_failover(const char *peer, const char *advice)
     node_kill(next);
     node_restart(old);
     node_restart(late);
-    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(advice)));
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(command)));
     cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
                   slotctl_printed("would take over no slots"),
         "%s", slotctl_output);
-    return cluster;
-}
-
-/* Redis 8 keeps following a node that has become a replica of a primary that is down. */
-Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
-{
-    struct cluster *cluster = miss_failover("redis", "exec CLUSTER REPLICATE");
-    struct node *late = cluster->nodes[3];
-    const char *id =
-        scratch_printf("%.40s", strstr(cluster_nodes_line(late, cluster->nodes[0]), "slave ") + 6);
-    int port = node_port(late);
-    cr_expect_eq(
-        slotctl("-p %d --yes exec CLUSTER REPLICATE %s", port, id), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes %s", port, command), 0, "%s", slotctl_output);
     wait_until(20000, strstr(cluster_nodes_line(cluster->nodes[1], late), id) != NULL);
     cr_expect_eq(slotctl("-p %d --yes fix slots-not-served --accept-loss 0-5460", port), 0, "%s",
         slotctl_output);
     wait_until(20000, strcmp(node_text(late, "GET b"), "v") == 0);
+}
+
+/* Valkey 8 gets into this state if it misses a failover, but may crash on the way. */
+Test(console_takeover, a_replica_that_does_not_know_the_slots_is_saved_instead, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(1 << 3, 3, 1, "cluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    int port = node_port(replica);
+    node_expect(primary, "OK", "SET b v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE 0 5460");
+    wait_until(
+        30000, (slotctl("-p %d check", port), slotctl_printed("can't take over these slots")));
+    cr_expect(slotctl_printed(scratch_printf("First run SAVE on %d", port)), "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
+                  slotctl_printed("would take over no slots"),
+        "%s", slotctl_output);
 }
 
 Test(console_takeover, a_redis_replica_without_an_offset_needs_no_votes_of_slotd, CASE_TEST)
