@@ -78,6 +78,7 @@ struct aof_load_result {
     int64_t stream_end;  /* the offset at which the files end */
     int64_t last_write;  /* the offset at which the last write ends; 0: none */
     int64_t modified_ms; /* Unix time at which the files were last written to */
+    int64_t base_ms;     /* the same for the first file, which is the base if there is one */
     int64_t truncated;   /* bytes cut off the last file */
     /* Where the increments begin in a stream; the ID is empty if a write precedes that line. */
     char first_id[JOURNAL_ID_LEN + 1];

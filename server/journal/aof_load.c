@@ -441,6 +441,8 @@ static bool aof_load_file(struct input *in, struct error *error)
     in->size = status.st_size;
     if (clock_ms_of(status.st_mtim) > in->result->modified_ms)
         in->result->modified_ms = clock_ms_of(status.st_mtim);
+    if (in->result->base_ms == 0)
+        in->result->base_ms = clock_ms_of(status.st_mtim);
     aof_load_seek(in, 0);
     bool good = aof_load_contents(in, error);
     in->result->bytes += in->size;

@@ -288,26 +288,17 @@ static bool data_set_has_own_keys(const struct cluster_view *view)
     return found;
 }
 
-/* For a file that names no shard. A replica rewrites its append-only file after each full
- * synchronization, but may append annotations to the old one until then. */
-static bool data_set_predates_shard(
-    const struct cluster_view *view, bool is_aof, int64_t modified_ms)
+/* Files of redis-server don't name a shard, nor does an append-only file that began empty.
+ * written_ms: the modification time of the RDB file or the base. */
+static bool data_set_is_of_my_shard(int64_t written_ms)
 {
     enum { MTIME_LAG_MS = 20 }; /* file systems use a coarse clock */
-    if (is_aof && view->nodes[view->myself].flags & NODE_REPLICA)
-        return view->joined_shard > 0;
-    return modified_ms + MTIME_LAG_MS < view->joined_shard;
-}
-
-/* Files of redis-server don't name a shard, nor does an append-only file that began empty. */
-static bool data_set_is_of_my_shard(bool is_aof, int64_t modified_ms)
-{
     const struct cluster_view *view = current_view_hold();
-    bool mine = view == NULL ||
-                (last_file.names_shard
-                        ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
-                        : !data_set_predates_shard(view, is_aof, modified_ms) &&
-                              data_set_has_own_keys(view));
+    bool mine =
+        view == NULL ||
+        (last_file.names_shard
+                ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
+                : written_ms + MTIME_LAG_MS >= view->joined_shard && data_set_has_own_keys(view));
     current_view_release(view);
     return mine;
 }
@@ -328,14 +319,13 @@ int64_t data_set_named_time(void)
 }
 
 /* more: bytes of the stream that were read after the RDB file. */
-static void data_set_note_origin(bool is_aof, int64_t more, int64_t modified_ms)
+static void data_set_note_origin(int64_t more, int64_t base_ms, int64_t modified_ms)
 {
     bool was_cut_off = last_file.contact_ms > 0 && last_file.contact_ms < modified_ms;
     atomic_store(&current_ms, was_cut_off ? last_file.contact_ms : modified_ms);
     atomic_store(&flushed_ms, last_file.flushed_ms);
     data_set_set_provisional(&last_file.provisional, last_file.origin);
-    data_set_set_synced_offset(
-        data_set_is_of_my_shard(is_aof, modified_ms) ? last_file.offset + more : -1);
+    data_set_set_synced_offset(data_set_is_of_my_shard(base_ms) ? last_file.offset + more : -1);
 }
 
 /* ---- Progress ---- */
@@ -595,7 +585,7 @@ static void data_set_note_aof_origin(const struct aof_load_result *result)
     }
     if (result->last_write > 0)
         last_file.contact_ms = 0;
-    data_set_note_origin(true, end, result->modified_ms);
+    data_set_note_origin(end, result->base_ms, result->modified_ms);
     data_set_set_aof_stream(last_file.stream);
     atomic_store(&aof_last_write, last_file.offset + result->last_write);
     /* The commands that follow an empty base are the whole stream, but only if slotd wrote them.
@@ -651,7 +641,7 @@ bool data_set_read_rdb(
     fstat(fd, &status);
     close(fd);
     if (ok) {
-        data_set_note_origin(false, 0, clock_ms_of(status.st_mtim));
+        data_set_note_origin(0, clock_ms_of(status.st_mtim), clock_ms_of(status.st_mtim));
         log_write(LOG_NOTICE, "DB loaded from disk: %.3f seconds",
             (double)(clock_monotonic_ms() - start) / 1000);
     }

@@ -88,7 +88,7 @@ bool file_shard_is_outdated(enum shard_file file)
     if (!node_id_is_set(&data.shard))
         return false;
     /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file.
-     * And on a node that has joined a shard, an AOF without the field counts as older than that. */
+     * And on a node that has joined a shard, an AOF without the field may be older than that. */
     if (!named.exists)
         return file == SHARD_FILE_AOF &&
                (node_id_is_set(&data.provisional) || file_shard_has_joined());

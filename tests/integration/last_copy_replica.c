@@ -278,6 +278,29 @@ Test(last_copy_replica, keys_of_a_shard_that_has_given_most_slots_away_are_a_cop
     cr_expect(node_info_is(replica, "loaded_from", "aof"));
 }
 
+/* Redis 7.0 keeps the time at which the node has joined, and writes files that name no shard. */
+Test(last_copy_replica, files_that_redis_has_written_in_between_are_a_copy, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(3, 2, 1, "appendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *replica = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    node_stop(replica);
+    const char *path = node_path(replica, "nodes.conf"), *conf = file_read(path, NULL);
+    cr_assert(strstr(conf, "vars joinedShard"));
+    node_set_program(replica, "redis-server");
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
+    node_wait_aof_rewrite(replica);
+    node_stop(replica);
+    node_pause(cluster->nodes[0]);
+    file_write_text(path, conf);
+    node_set_program(replica, server_path());
+    node_restart(replica);
+    cr_expect(node_info_is(replica, "loaded_from", "aof"));
+}
+
 /* Without save points, a full synchronization leaves the old RDB file in place. */
 Test(last_copy_replica, an_rdb_file_from_a_former_shard_is_no_copy, CASE_TEST)
 {
