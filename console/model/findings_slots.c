@@ -106,10 +106,13 @@ static void findings_advise_uninformed(struct finding *finding, const struct mod
     memcpy(holders + 2, recovery->others, recovery->other_count * sizeof *holders);
     finding_advise(finding,
         "don't start %s yet, because that would replace the keys of %s, which has missed a "
-        "failover and can't take over these slots. First %s. Then start %s again, and restore "
-        "the missing keys",
+        "failover and can't take over these slots. First %s (if a copy has newer values, use "
+        "--replace, which undoes later changes). Then %s, and restore the copies. If it is gone "
+        "for good, run %s exec CLUSTER FAILOVER TAKEOVER instead, and then slotctl fix",
         finding->name, finding_node_name(model, recovery->replica).text,
-        recovery_backup_describe(model, holders, 2 + recovery->other_count).text, finding->name);
+        recovery_backup_describe(model, holders, 2 + recovery->other_count).text,
+        recovery_describe_start(model, primary).text,
+        finding_command(model, model->nodes[recovery->replica]).text);
 }
 
 static void findings_advise_recovery(struct finding *finding, const struct model *model,

@@ -170,8 +170,7 @@ bool recovery_has_replayed_all(const struct model_node *primary, const struct mo
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the replica follows a primary that another node has replaced. */
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);
-/* Whether its shard has slots, but the replica knows none as its primary's, as after a failover that
- * it has missed. */
+/* Whether the replica knows no slots as its primary's, because it has missed a failover. */
 bool recovery_would_get_no_slots(const struct model *model, const struct model_node *node);
 /* Whether a node without slots answers, is cut off from the others or still follows a primary that
  * has been replaced, and may have writes that no running primary has. It deletes them when it

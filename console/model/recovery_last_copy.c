@@ -339,14 +339,18 @@ bool recovery_has_missed_failover(const struct model *model, const struct model_
     return model->nodes[primary]->replica || !slot_set_is_empty(&former);
 }
 
+/* Valkey 8 follows the new primary, but may leave the slots with the old one. */
 bool recovery_would_get_no_slots(const struct model *model, const struct model_node *node)
 {
-    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
-    if (!node->replica || !node->has_view || primary == MODEL_NOBODY ||
-        model->nodes[primary]->slot_count == 0)
+    if (!node->replica || !node->has_view)
         return false;
+    bool has_missed = recovery_has_missed_failover(model, node);
+    for (size_t i = 0; i < node->view.line_count; i++) {
+        const struct model_view_node *other = node->view.lines[i].node;
+        has_missed |= other->range_count > 0 && node_id_equal(&other->primary, &node->primary);
+    }
     struct slot_set slots = model_view_slots(&node->view, &node->primary);
-    return slot_set_is_empty(&slots);
+    return has_missed && slot_set_is_empty(&slots);
 }
 
 bool recovery_is_isolated_with_writes(const struct model *model, int index)

@@ -795,7 +795,7 @@ Test(console_takeover, a_successor_with_keys_in_only_some_slots_is_saved_first, 
 }
 
 /* Redis 8 keeps following a node that has become a replica of a primary that is down. */
-Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
+static void miss_failover(bool knows_slots)
 {
     setenv("SERVER", node_find_peer("redis"), 1);
     struct cluster *cluster = cluster_start(3, 2, "repl-diskless-sync-delay 0\n");
@@ -810,12 +810,23 @@ Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE
     wait_until(20000, node_has_role(old, "slave") && node_in_sync(old, next));
     node_kill(old);
     node_kill(next);
+    /* It would otherwise depend on the order of messages how much the late replica learns. */
+    char *view = file_read(node_path(old, "nodes.conf"), NULL), *flag = strstr(view, "myself,");
+    memmove(flag, flag + 7, strlen(flag + 7) + 1);
+    flag = strstr(strstr(view, scratch_printf(":%d@", port)), " slave ") + 1;
+    file_write_text(node_path(late, "nodes.conf"),
+        scratch_printf("%.*smyself,%s", (int)(flag - view), view, flag));
     node_restart(old);
     node_restart(late);
-    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(command)));
+    if (!knows_slots)
+        node_expect(late, "OK", "CLUSTER DELSLOTSRANGE 0 5460");
+    const char *advice = knows_slots ? command : "can't take over these slots. First run SAVE";
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed(advice)));
     cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
                   slotctl_printed("would take over no slots"),
         "%s", slotctl_output);
+    if (!knows_slots)
+        return;
     cr_expect_eq(slotctl("-p %d --yes %s", port, command), 0, "%s", slotctl_output);
     wait_until(20000, strstr(cluster_nodes_line(cluster->nodes[1], late), id) != NULL);
     cr_expect_eq(slotctl("-p %d --yes fix slots-not-served --accept-loss 0-5460", port), 0, "%s",
@@ -823,8 +834,18 @@ Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE
     wait_until(20000, strcmp(node_text(late, "GET b"), "v") == 0);
 }
 
-/* Valkey 8 gets into this state if it misses a failover, but may crash on the way. */
-Test(console_takeover, a_replica_that_does_not_know_the_slots_is_saved_instead, CASE_TEST)
+Test(console_takeover, a_replica_that_has_missed_a_failover_gets_the_slots, CASE_TEST)
+{
+    miss_failover(true);
+}
+
+Test(console_takeover, a_replica_that_has_missed_a_failover_and_its_slots_is_saved, CASE_TEST)
+{
+    miss_failover(false);
+}
+
+/* A primary with one slot has died at the start of a failover (step_failover_refresh_claims). */
+Test(console_takeover, a_replica_that_has_forgotten_all_slots_may_still_take_over, CASE_TEST)
 {
     struct cluster *cluster =
         cluster_start_mixed(1 << 3, 3, 1, "cluster-replica-no-failover yes\n");
@@ -834,11 +855,7 @@ Test(console_takeover, a_replica_that_does_not_know_the_slots_is_saved_instead, 
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
     node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE 0 5460");
-    wait_until(
-        30000, (slotctl("-p %d check", port), slotctl_printed("can't take over these slots")));
-    cr_expect(slotctl_printed(scratch_printf("First run SAVE on %d", port)), "%s", slotctl_output);
-    cr_expect(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port) == 1 &&
-                  slotctl_printed("would take over no slots"),
+    cr_expect_eq(slotctl("-p %d --dry-run failover %d --takeover --accept-loss", port, port), 0,
         "%s", slotctl_output);
 }
 
