@@ -196,25 +196,12 @@ static void sort_enlarge_zset(struct call *call, struct key *key)
     key->entry->encoding = zset.encoding;
 }
 
-/* While a slot is open, the other node may have the keys that a pattern names. */
-static bool sort_may_miss_keys(const struct call *call)
-{
-    const struct session *client = call->executor->run.client;
-    return client && !(client->flags & (SESSION_PRIMARY | SESSION_LOADER)) &&
-           (store_slot_is_leaving(call->slot->serving) ||
-               store_slot_is_arriving(call->slot->serving));
-}
-
 /* Runs the command. All slots that it needs are locked. */
 static void sort_locked(struct call *call, struct sort_args *args)
 {
     struct key key;
     struct sort_items items;
     size_t first, count;
-    if (args->other_keys && sort_may_miss_keys(call)) {
-        reply_error(call->reply, "TRYAGAIN Multiple keys request during rehashing of slot");
-        return;
-    }
     key_read(call, 1, &key);
     if (key.entry && !sort_items_can_load(key.entry)) {
         call_error_type(call);

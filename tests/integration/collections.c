@@ -1,8 +1,7 @@
 /* Large hashes, sets, lists and sorted sets that many clients change. Snapshots and full syncs must
  * show them as they were at one moment, and must not delay the clients. */
-#include "tests/support/choice.h"
-#include "tests/support/cluster.h"
 #include "tests/support/file.h"
+#include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
@@ -436,18 +435,6 @@ Test(collections, sort_uses_other_keys_of_its_slot_in_a_cluster)
         node_expect(node, "-ERR GET option of SORT denied in Cluster mode when *",
             "SORT {a}l GET %s", denied[i]);
     }
-}
-
-/* The target may already have the keys that a pattern names. */
-Test(collections, sort_does_not_use_other_keys_of_a_migrating_slot, CASE_TEST)
-{
-    struct cluster *cluster = cluster_start(2, 0, "");
-    struct node *source = cluster->nodes[0];
-    node_expect(source, "1", "RPUSH {06S}l 1"); /* slot 0 */
-    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(cluster->nodes[1]));
-    node_expect(source, "[1]", "SORT {06S}l");
-    if (server_is_slotd())
-        node_expect(source, "-TRYAGAIN *", "SORT {06S}l GET {06S}x*");
 }
 
 /* 8 bytes for the time, and less than one for the index of the hash. */
