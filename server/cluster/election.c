@@ -533,15 +533,15 @@ static void election_await_snapshot(
 }
 
 /* Whether the sibling follows a history in which this replica's offset means nothing: since this
- * replica's connection ended, both the primary and the sibling have announced a lower offset, and
- * the sibling has received writes after that. */
+ * replica's connection ended, the primary has announced a lower offset, the sibling has done so too
+ * or is new, and it has received writes after that. */
 static bool election_has_later_history(const struct cluster *cluster,
     const struct cluster_node *sibling, const struct cluster_replication *replication)
 {
     const struct cluster_node *primary = sibling->primary;
     int64_t ended = MAX(cluster->now - replication->down_ms, 0);
     return primary->offset < replication->offset && primary->offset_time > ended &&
-           sibling->offset_fell > ended &&
+           MAX(sibling->offset_fell, sibling->created) > ended &&
            sibling->offset_changed > MAX(ended, primary->offset_fell);
 }
 
