@@ -10,6 +10,8 @@ struct shard_field {
     bool exists;
     struct node_id shard; /* empty: not a shard's complete data */
     struct node_id provisional;
+    bool has_loaded_keys; /* the node has started with keys from this file */
+    int64_t joined_shard; /* that of the view at that time */
 };
 
 /* These two belong to the snapshotter's thread. */
@@ -28,12 +30,12 @@ static bool file_shard_is_replica(void)
     return is_replica || condition_all() & CONDITION_REPLICA;
 }
 
-static bool file_shard_has_joined(void)
+static int64_t file_shard_joined_ms(void)
 {
     const struct cluster_view *view = current_view_hold();
-    bool has_joined = view && view->joined_shard > 0;
+    int64_t joined = view ? view->joined_shard : 0;
     current_view_release(view);
-    return has_joined;
+    return joined;
 }
 
 /* The ID is read first: a node that joins another shard has noted that it lacks the data before the
@@ -74,7 +76,9 @@ void file_shard_note_loaded(enum shard_file file)
 {
     const char *shard = data_set_named_shard();
     struct shard_field field = { .exists = shard != NULL,
-        .provisional = data_set_named_provisional() };
+        .provisional = data_set_named_provisional(),
+        .has_loaded_keys = data_set_count_keys() > 0,
+        .joined_shard = file_shard_joined_ms() };
     snprintf(field.shard.text, sizeof field.shard.text, "%s", shard ? shard : "");
     file_shard_set(file, &field);
 }
@@ -87,11 +91,12 @@ bool file_shard_is_outdated(enum shard_file file)
     pthread_mutex_unlock(&mutex);
     if (!node_id_is_set(&data.shard))
         return false;
-    /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file.
-     * And on a node that has joined a shard, an AOF without the field may be older than that. */
+    /* A file without the field doesn't count if it is older than the node's last change of shard.
+     * And provisional writes would be appended to an AOF that lacks the mark. */
+    if (!named.exists && file == SHARD_FILE_RDB)
+        return named.has_loaded_keys && named.joined_shard != file_shard_joined_ms();
     if (!named.exists)
-        return file == SHARD_FILE_AOF &&
-               (node_id_is_set(&data.provisional) || file_shard_has_joined());
+        return node_id_is_set(&data.provisional) || file_shard_joined_ms() > 0;
     return !node_id_equal(&named.shard, &data.shard) ||
            !node_id_equal(&named.provisional, &data.provisional);
 }

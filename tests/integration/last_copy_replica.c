@@ -301,6 +301,31 @@ Test(last_copy_replica, files_that_redis_has_written_in_between_are_a_copy, CASE
     cr_expect(node_info_is(replica, "loaded_from", "aof"));
 }
 
+Test(last_copy_replica, an_rdb_file_of_redis_is_saved_again_after_a_detour, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(1 << 2, 2, 1, "repl-diskless-sync-delay 0\nsave 3600 1\n");
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1],
+                *replica = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    node_set_program(replica, server_path());
+    node_restart(replica);
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(primary) &&
+                          node_log_has(replica, "-NOPERM"));
+    node_expect(other, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(other));
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(other));
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, node_info_number(replica, "rdb_saves") > 0 &&
+                          node_info_is(replica, "rdb_bgsave_in_progress", "0"));
+    node_kill(replica);
+    node_restart(replica);
+    cr_expect(node_info_is(replica, "loaded_from", "rdb"));
+}
+
 /* Without save points, a full synchronization leaves the old RDB file in place. */
 Test(last_copy_replica, an_rdb_file_from_a_former_shard_is_no_copy, CASE_TEST)
 {
