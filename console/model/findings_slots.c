@@ -108,7 +108,7 @@ static void findings_advise_uninformed(struct finding *finding, const struct mod
         "don't start %s yet, because that would replace the keys of %s, which has missed a "
         "failover and can't take over these slots. First %s (if a copy has newer values, use "
         "--replace, which undoes later changes). Then %s, and restore the copies. If it is gone "
-        "for good, run %s exec CLUSTER FAILOVER TAKEOVER instead, and then slotctl fix",
+        "for good, run %s exec CLUSTER FAILOVER TAKEOVER instead, and then follow slotctl fix",
         finding->name, finding_node_name(model, recovery->replica).text,
         recovery_backup_describe(model, holders, 2 + recovery->other_count).text,
         recovery_describe_start(model, primary).text,
@@ -178,10 +178,15 @@ static void findings_advise_successor(
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
         "%s has taken over from %s without these slots, but has their data%s%s%s. Assign them to "
-        "%s before you start %s again: %s",
+        "%s, and don't start %s before that%s: %s",
         name.text, finding_node_name(model, primary).text, count > 0 ? " (" : "",
         count > 0 ? format_keys(&keys, count) : "", count > 0 ? ")" : "", name.text,
-        finding_node_name(model, primary).text, command);
+        finding_node_name(model, primary).text,
+        model_node_keeps_unclaimed_slots(model->nodes[successor])
+            ? " or with its old nodes.conf, because this version of Redis could then delete their "
+              "keys"
+            : "",
+        command);
 }
 
 static void findings_advise_doubtful_successor(
@@ -198,12 +203,13 @@ static void findings_advise_doubtful_successor(
     finding_advise(finding,
         "don't start %s yet: %s has taken over from it without these slots, and has %s in them, "
         "but may lack some keys or writes. First %s (if a copy has newer values, use --replace, "
-        "which "
-        "undoes later changes). If %s was writing a complete append-only file, start it again with "
-        "appendonly yes. Otherwise, assign the slots to %s: %.*s",
+        "which undoes later changes). If %s was writing a complete append-only file, start it "
+        "again "
+        "with appendonly yes; if it saved an RDB file when it shut down, start it from that. "
+        "Otherwise, give the slots a new owner, and then restore the copies: %.*s",
         finding->name, name.text,
         format_keys(&keys, model_node_count_strays(model->nodes[successor], finding->slots)),
-        recovery_backup_describe(model, both, 2).text, finding->name, name.text, (int)command.len,
+        recovery_backup_describe(model, both, 2).text, finding->name, (int)command.len,
         command.data);
     buffer_free(&command);
 }

@@ -813,7 +813,8 @@ static int recovery_find_heir(const struct model *model, int primary, bool is_ce
         if (!recovery_may_be_successor(model, primary, i))
             continue;
         int64_t keys = model_node_count_strays(node, &lost->slots);
-        bool has_all = node->figures.second_offset > 0 && recovery_has_remainder(node, lost);
+        /* A replica that was promoted straight from its append-only file reports 1. */
+        bool has_all = node->figures.second_offset > 1 && recovery_has_remainder(node, lost);
         if (is_certain ? !has_all : has_all || keys == 0)
             continue;
         if (keys > most) {

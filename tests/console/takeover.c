@@ -720,7 +720,7 @@ Test(console_takeover, redis_replica_gets_the_slot_that_it_had_forgotten, LONG_T
     node_expect(primary, "OK", "SET k v");
     take_over_without_slot(primary, replica, slot);
     expect_slot_is_given_to(cluster, replica, slot);
-    node_restart(primary);
+    node_restart(primary); /* this is safe only if the replica knew no other owner */
     wait_until(20000, node_has_role(primary, "slave"));
     wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
 }
@@ -746,6 +746,27 @@ Test(console_takeover, redis_successor_without_its_history_needs_consent, LONG_T
         slotctl_output);
     slotctl("-p %d --yes %s", port, repair);
     wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
+}
+
+Test(console_takeover, redis_successor_from_an_append_only_file_needs_consent, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    int port = node_port(replica);
+    node_expect(primary, "OK", "SET {06S}old v"); /* slot 0 */
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_stop(replica);
+    node_expect(primary, "OK", "SET {06S}new v");
+    node_kill(primary);
+    node_restart(replica);
+    wait_until(20000, node_has_role(replica, "slave"));
+    node_expect(replica, "OK", "CLUSTER DELSLOTS 0");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, (slotctl("-p %d check", port), slotctl_printed("without these slots")));
+    cr_expect(slotctl_printed("may lack some keys") && slotctl_printed("when it shut down"), "%s",
+        slotctl_output);
 }
 
 Test(console_takeover, hidden_keys_of_a_successor_are_revealed_before_any_restart, CASE_TEST)
