@@ -337,8 +337,7 @@ static struct test_aof lose_too_much(void)
     struct bytes argv[] = { BYTES("PING"), buffer_bytes(&ping) };
     journal_append(test.journal, 0, argv, 2);
     test_aof_append(&test, 10);
-    wait_until(WAIT_MS, aof_errno(test.aof) == EIO);
-    cr_expect(aof_rewrite_is_due(test.aof, 0, 0));
+    wait_until(WAIT_MS, aof_errno(test.aof) == EIO && aof_rewrite_is_due(test.aof, 0, 0));
     atomic_store(&sync_errno, 0);
     wait_until(WAIT_MS, aof_errno(test.aof) == 0);
     buffer_free(&ping);
