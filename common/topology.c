@@ -247,7 +247,7 @@ static bool topology_read_vars(struct bytes line, struct topology *topology, str
             return topology_refuse(error, name, "followed by a value");
         if (bytes_is(name, "leftoverSlots") && !slot_set_parse(text, &topology->leftovers, error))
             return false;
-        if (bytes_is(name, "joinedShard") && !number_parse(text, &topology->joined_shard))
+        if (bytes_is(name, "joinedShard") && !number_parse(text, &topology->shard_joined_ms))
             return topology_refuse(error, text, "a time");
         uint64_t *epoch = bytes_is(name, "currentEpoch")    ? &topology->current_epoch
                           : bytes_is(name, "lastVoteEpoch") ? &topology->last_vote_epoch

@@ -63,7 +63,7 @@ struct topology {
     size_t count;
     uint64_t current_epoch, last_vote_epoch; /* of the vars line; 0 without one */
     struct slot_set leftovers; /* of slotd's nodes.conf: see server/cluster/ownership.c */
-    int64_t joined_shard;      /* likewise: see struct cluster */
+    int64_t shard_joined_ms;   /* of slotd's nodes.conf: see server/cluster/cluster_state.h */
 };
 
 /* Parses the whole text; an error names the line. On failure nothing is left allocated. Errors are

@@ -109,10 +109,10 @@ const struct cli_command reshard_command = {
     .summary = "move slots and their keys to another primary",
     .description =
         "Moves slots to the primary given with --to. Clients can read and write all keys "
-        "throughout, but while MIGRATE moves a slot, SORT patterns and scripts that use undeclared "
-        "keys may not find all of its keys. If the target has replicas, the move waits for them to "
-        "keep up, so that a "
-        "failure of the target can lose only the keys that have just arrived. Ctrl-C cancels: "
+        "throughout. However, while MIGRATE is moving a slot, SORT patterns and scripts that use "
+        "undeclared keys may not see all keys of that slot. If the target has replicas, the move "
+        "waits for them to keep up, so that a failure of the target can lose only the keys that "
+        "have just arrived. Ctrl-C cancels: "
         "moves in progress are finished or rolled back, and the other slots stay where they are. "
         "If a reshard was killed, slotctl resume continues it.",
     .options = { [RESHARD_FROM] = { "--from", "A[,B]",

@@ -117,9 +117,10 @@ static void findings_advise_return(struct finding *finding, const struct model *
         finding_advise(finding,
             "if slots were being moved to it when it failed, don't start it with its nodes.conf: "
             "Redis and Valkey can then claim slots with outdated keys, and other nodes delete the "
-            "newer ones. The same applies if slotctl fix has assigned some of its slots to Redis "
-            "7.0.12 to 7.2.1. Keep its files, run %s remove %s, and add an empty node instead. "
-            "Otherwise, %s",
+            "newer ones. The same can happen if slotctl fix has reassigned some of its slots to a "
+            "node that runs Redis 7.0.12 to 7.2.1. In both cases, keep its files, run %s remove "
+            "%s, "
+            "and add an empty node instead. Otherwise, %s",
             finding_command(model, entry).text, finding->name, usual.text);
     else
         finding_advise(finding, "%s", usual.text);

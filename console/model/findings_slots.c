@@ -95,9 +95,8 @@ static bool findings_depends_on_stuck(int primary, int stuck, const struct recov
     return recovery->disk != RECOVERY_DISK_FULL && recovery->copy != RECOVERY_FULL_COPY;
 }
 
-/* Offers the takeover, but gives the safest option first. */
-/* For a replica that doesn't know the slots of the lost primary. Only that node could tell it. */
-static void findings_advise_uninformed(struct finding *finding, const struct model *model,
+/* For a replica that has missed a failover, and doesn't know that the lost primary has the slots. */
+static void findings_advise_missed_failover(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
     struct recovery_holder holders[2 + RECOVERY_OTHERS_MAX] = {
@@ -106,37 +105,42 @@ static void findings_advise_uninformed(struct finding *finding, const struct mod
     memcpy(holders + 2, recovery->others, recovery->other_count * sizeof *holders);
     finding_advise(finding,
         "don't start %s yet, because that would replace the keys of %s, which has missed a "
-        "failover and can't take over these slots. First %s (if a copy has newer values, use "
-        "--replace, which undoes later changes). Then %s, and restore the copies. If it is gone "
-        "for good, run %s exec CLUSTER FAILOVER TAKEOVER instead, and then follow slotctl fix",
+        "failover and can't take over these slots. First %s%s. Then %s, and restore the backups. "
+        "If %s can't be started, run %s exec CLUSTER FAILOVER TAKEOVER instead. Then run slotctl "
+        "fix, which shows the remaining steps",
         finding->name, finding_node_name(model, recovery->replica).text,
         recovery_backup_describe(model, holders, 2 + recovery->other_count).text,
-        recovery_describe_start(model, primary).text,
+        recovery_backup_replace_hint, recovery_describe_start(model, primary).text, finding->name,
         finding_command(model, model->nodes[recovery->replica]).text);
 }
 
+/* Whether the viewer lists the node as a primary with slots. */
+static bool findings_sees_as_owner(const struct model *model, int viewer, int node)
+{
+    const struct model_view_line *line = model_find_line(model, viewer, node);
+    return line != NULL && line->node->range_count > 0 && (line->node->flags & NODE_PRIMARY);
+}
+
+/* Offers the takeover, but gives the safest option first. */
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
     char command[sizeof finding->advice];
-    const struct model_node *replica =
-        recovery->replica != MODEL_NOBODY ? model->nodes[recovery->replica] : NULL;
-    bool gets_none =
-        recovery->copy != RECOVERY_NO_COPY && recovery_would_get_no_slots(model, replica);
-    const struct model_view_line *line =
-        gets_none ? model_find_line(model, recovery->replica, primary) : NULL;
-    if (gets_none &&
-        (line == NULL || line->node->range_count == 0 || !(line->node->flags & NODE_PRIMARY))) {
-        findings_advise_uninformed(finding, model, primary, recovery);
+    int replica = recovery->replica;
+    bool gets_no_slots = recovery->copy != RECOVERY_NO_COPY &&
+                         recovery_would_get_no_slots(model, model->nodes[replica]);
+    if (gets_no_slots && !findings_sees_as_owner(model, replica, primary)) {
+        findings_advise_missed_failover(finding, model, primary, recovery);
         return;
     }
-    if (replica != NULL)
-        finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
+    if (replica != MODEL_NOBODY)
+        finding_set_repair(finding, model, REPAIR_FAILOVER, replica);
     else if (takeover_is_overdue(model, model->nodes[primary]))
         finding->repair = REPAIR_ASSIGN_SLOTS; /* for users who accept the loss of its keys */
-    if (gets_none)
+    if (gets_no_slots)
         text_print(command, sizeof command, "%s exec CLUSTER REPLICATE %s, and then %s",
-            finding_command(model, replica).text, model->nodes[primary]->id.text, finding->advice);
+            finding_command(model, model->nodes[replica]).text, model->nodes[primary]->id.text,
+            finding->advice);
     else
         memcpy(command, finding->advice, sizeof command);
     recovery_advise(model, primary, recovery, command, finding->advice, sizeof finding->advice);
@@ -178,13 +182,12 @@ static void findings_advise_successor(
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
         "%s has taken over from %s without these slots, but has their data%s%s%s. Assign them to "
-        "%s, and don't start %s before that%s: %s",
+        "%s before you start %s again%s: %s",
         name.text, finding_node_name(model, primary).text, count > 0 ? " (" : "",
         count > 0 ? format_keys(&keys, count) : "", count > 0 ? ")" : "", name.text,
         finding_node_name(model, primary).text,
         model_node_keeps_unclaimed_slots(model->nodes[successor])
-            ? " or with its old nodes.conf, because this version of Redis could then delete their "
-              "keys"
+            ? " (and don't reuse its nodes.conf, or this version of Redis may delete those keys)"
             : "",
         command);
 }
@@ -202,26 +205,25 @@ static void findings_advise_doubtful_successor(
     format_ranges(finding->slots, 0, &command);
     finding_advise(finding,
         "don't start %s yet: %s has taken over from it without these slots, and has %s in them, "
-        "but may lack some keys or writes. First %s (if a copy has newer values, use --replace, "
-        "which undoes later changes). If %s was writing a complete append-only file, start it "
-        "again "
-        "with appendonly yes; if it saved an RDB file when it shut down, start it from that. "
-        "Otherwise, give the slots a new owner, and then restore the copies: %.*s",
+        "but may lack some keys or writes. First %s%s. If %s was writing a complete append-only "
+        "file, start it again with appendonly yes. If it saved an RDB file when it shut down, "
+        "start it from that file. Otherwise, reassign the slots with this command, and then "
+        "restore the backups: %.*s",
         finding->name, name.text,
         format_keys(&keys, model_node_count_strays(model->nodes[successor], finding->slots)),
-        recovery_backup_describe(model, both, 2).text, finding->name, (int)command.len,
-        command.data);
+        recovery_backup_describe(model, both, 2).text, recovery_backup_replace_hint, finding->name,
+        (int)command.len, command.data);
     buffer_free(&command);
 }
 
-static void findings_advise_hiding_successor(
+static void findings_advise_hidden_key_holder(
     struct finding *finding, const struct model *model, int successor)
 {
     struct buffer slots = { 0 };
     format_ranges(finding->slots, 0, &slots);
     finding_advise(finding,
         "don't start %s yet: %s may have taken over from it without these slots, and has hidden "
-        "keys, which may be newer than its own. Run %s fix keys-hidden --merge %.*s, and then "
+        "keys that may be the newest copy. Run %s fix keys-hidden --merge %.*s, and then run "
         "slotctl check again",
         finding->name, finding_node_name(model, successor).text,
         finding_command(model, model->nodes[successor]).text, (int)slots.len, slots.data);
@@ -252,13 +254,12 @@ static void findings_advise_unaccepted(
             old.text, recovery_describe_start(model, primary).text);
     finding_advise(finding,
         "don't start %s yet, because that would replace the keys of %s, which has taken over with "
-        "%s. The other nodes don't accept it, because its config epoch is too old. First %s (if a "
-        "copy has newer values, use --replace, which undoes later changes). %s run %s exec "
-        "CLUSTER BUMPEPOCH, restore those keys, and run slotctl check again",
+        "%s. The other nodes don't accept it, because its config epoch is too old. First %s%s. %s "
+        "run %s exec CLUSTER BUMPEPOCH, restore those keys, and run slotctl check again",
         old.text, finding_node_name(model, successor).text,
         format_keys(&keys, model->nodes[successor]->figures.keys),
-        recovery_backup_describe(model, holders, count).text, exception.text,
-        finding_command(model, model->nodes[successor]).text);
+        recovery_backup_describe(model, holders, count).text, recovery_backup_replace_hint,
+        exception.text, finding_command(model, model->nodes[successor]).text);
 }
 
 /* A member that was down when a primary was removed still has its ID, with the slots that it had.
@@ -316,7 +317,7 @@ static void findings_advise_takeover(
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
     int doubtful = recovery_find_doubtful_successor(model, index);
-    int hiding = recovery_find_hiding_successor(model, index);
+    int holder = recovery_find_hidden_key_holder(model, index);
     int unaccepted = recovery_find_unaccepted_successor(model, index);
     int loading = model_find_loading_replica(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
@@ -332,8 +333,8 @@ static void findings_advise_takeover(
         findings_advise_successor(finding, model, index, successor);
     else if (doubtful != MODEL_NOBODY)
         findings_advise_doubtful_successor(finding, model, index, doubtful);
-    else if (hiding != MODEL_NOBODY)
-        findings_advise_hiding_successor(finding, model, hiding);
+    else if (holder != MODEL_NOBODY)
+        findings_advise_hidden_key_holder(finding, model, holder);
     else if (loading != MODEL_NOBODY && !model_node_responds(primary) &&
              (recovery.replica == loading || recovery.copy != RECOVERY_FULL_COPY))
         recovery_advise_during_load(model, index, loading, finding->advice, sizeof finding->advice);

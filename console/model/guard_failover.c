@@ -231,8 +231,8 @@ bool guard_check_take_over(
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (recovery_would_get_no_slots(model, model->nodes[request->node]))
         return error_set(error,
-            "%s knows its primary %s as a node without slots, so it would take over no slots. See "
-            "slotctl check",
+            "%s has missed a failover and lists no slots for its primary %s, so it would take over "
+            "no slots. See slotctl check",
             finding_node_name(model, request->node).text, finding_node_name(model, primary).text);
     if (recovery_has_missed_failover(model, model->nodes[request->node]) && !request->accepts_loss)
         return error_set(error,

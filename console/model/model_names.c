@@ -163,8 +163,8 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
             BYTES_SHOWN(name, 80), addresses.count > 1 ? addresses.count : ids.count);
     } else {
         error_set(error,
-            "no node in the cluster is named \"%.*s\": use an address as slotctl status shows it, "
-            "a port, or the first digits of an ID",
+            "no node in the cluster is named \"%.*s\": use an address from slotctl status, "
+            "a port, or the beginning of a node ID",
             BYTES_SHOWN(name, 80));
     }
     return MODEL_NOBODY;

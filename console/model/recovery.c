@@ -835,7 +835,7 @@ int recovery_find_doubtful_successor(const struct model *model, int primary)
     return recovery_find_heir(model, primary, false);
 }
 
-int recovery_find_hiding_successor(const struct model *model, int primary)
+int recovery_find_hidden_key_holder(const struct model *model, int primary)
 {
     if (model_node_responds(model->nodes[primary]) ||
         model_best_replica(model, model->nodes[primary]) != MODEL_NOBODY)

@@ -93,9 +93,9 @@ int recovery_find_successor(const struct model *model, int primary);
 /* The same for a node that has keys in these slots, but may lack some: it has none in some slots,
  * or its second replication ID is gone, as after a restart or repl-backlog-ttl. */
 int recovery_find_doubtful_successor(const struct model *model, int primary);
-/* A node that may be such a successor, but whose keys in these slots would be hidden
- * (hidden_keys.h); or MODEL_NOBODY. */
-int recovery_find_hiding_successor(const struct model *model, int primary);
+/* A possible successor that has hidden keys (hidden_keys.h), whose slots are unknown; or
+ * MODEL_NOBODY. */
+int recovery_find_hidden_key_holder(const struct model *model, int primary);
 /* A former replica with keys that has taken over from this lost primary with an older config epoch,
  * so that no other node accepts it (see model_node_reuses_votes); or MODEL_NOBODY. */
 int recovery_find_unaccepted_successor(const struct model *model, int primary);
@@ -170,7 +170,7 @@ bool recovery_has_replayed_all(const struct model_node *primary, const struct mo
 bool recovery_may_have_more(const struct model *model, int replica);
 /* Whether the replica follows a primary that another node has replaced. */
 bool recovery_has_missed_failover(const struct model *model, const struct model_node *node);
-/* Whether the replica knows no slots as its primary's, because it has missed a failover. */
+/* Whether the replica has missed a failover, and its own view lists no slots for its primary. */
 bool recovery_would_get_no_slots(const struct model *model, const struct model_node *node);
 /* Whether a node without slots answers, is cut off from the others or still follows a primary that
  * has been replaced, and may have writes that no running primary has. It deletes them when it

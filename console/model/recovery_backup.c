@@ -8,6 +8,9 @@
 
 enum { NAMED_MAX = 8 }; /* nodes per enum recovery_place */
 
+const char recovery_backup_replace_hint[] =
+    " (if a copy has newer values, use --replace, which undoes later changes)";
+
 /* A node that is loading its data refuses SAVE, but has that data in a file. */
 static enum recovery_place recovery_backup_place_of(
     const struct model *model, const struct recovery_holder *holder)
@@ -150,8 +153,7 @@ struct recovery_backup recovery_backup_describe_all(
     size_t len = strlen(backup.text);
     if (len > 0 && (recovery->diverged != NULL || (recovery->copy == RECOVERY_OLD_COPY &&
                                                       recovery->disk != RECOVERY_DISK_FULL)))
-        text_print(backup.text + len, sizeof backup.text - len,
-            " (if a copy has newer values, use --replace, which undoes later changes)");
+        text_print(backup.text + len, sizeof backup.text - len, "%s", recovery_backup_replace_hint);
     return backup;
 }
 

@@ -11,6 +11,9 @@ struct recovery_backup {
     char text[1500];
 };
 
+/* Follows that text if a backup may be newer than the data that will be served. */
+extern const char recovery_backup_replace_hint[];
+
 /* A clause that follows the node's key count if its RDB file may have keys that aren't in its
  * memory; otherwise "". */
 const char *recovery_backup_warn_of_save(const struct model *model, int index);

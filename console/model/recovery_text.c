@@ -790,8 +790,7 @@ static struct recovery_backup recovery_advise_on_unreachable(
         model->nodes[recovery->replica]->figures.keys != 0)
         len += text_print(text.text + len, sizeof text.text - len,
             "A replica can be elected with older data when it returns, so first run SAVE on %s "
-            "(%s%s) and "
-            "copy its RDB file. ",
+            "(%s%s) and copy its RDB file. ",
             finding_node_name(model, recovery->replica).text,
             format_keys(&(struct format){ "" }, model->nodes[recovery->replica]->figures.keys),
             recovery_backup_warn_of_save(model, recovery->replica));

@@ -244,7 +244,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan_failover_add_losses(plan, &recovery);
         if (mode == PLAN_FAILOVER_FORCE && recovery.has_votes && !recovery.can_be_elected)
             plan_note(plan,
-                "warning: %s reports no replication offset, so this may need --takeover",
+                "warning: %s may be unable to win an election. In that case, only --takeover can "
+                "promote it",
                 plan->nodes[to].name);
         if (endangers) {
             plan_add_loss(plan, "Another shard may lose keys.");

@@ -94,7 +94,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
             bool is_alone = recovery.replica == MODEL_NOBODY && recovery.other_count == 0 &&
                             (shard < 0 || model->shards[shard].primary == i) &&
                             recovery_find_doubtful_successor(model, i) == MODEL_NOBODY &&
-                            recovery_find_hiding_successor(model, i) == MODEL_NOBODY;
+                            recovery_find_hidden_key_holder(model, i) == MODEL_NOBODY;
             int64_t keys = recovery_last_known(model->nodes[i]).keys;
             struct format count;
             char seen[64] = "";

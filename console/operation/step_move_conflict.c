@@ -481,7 +481,7 @@ static void step_conflict_end_refused(struct moving_slot *slot)
                 : "make them readable (with a module, a newer server or another rdb-format)");
     else if (strstr(slot->failure, "DUMP payload version") != NULL)
         step_conflict_advise_on_version(operation, text, sizeof text);
-    else if (strstr(slot->failure, "The write is in memory") != NULL)
+    else if (strstr(slot->failure, "The write is in memory") != NULL) /* slotd's MISCONF reply */
         text_print(text, sizeof text,
             "%s has received keys, but can't write them to its append-only file. Repair its disk, "
             "and resume the move. Until then, these keys are on both nodes, so a key that a client "

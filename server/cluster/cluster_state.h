@@ -42,7 +42,7 @@ struct cluster {
     struct node_role role;
     /* When this node last became a replica without that shard's data, in Unix ms; 0: never. It is
      * saved in nodes.conf, because older data files may not say whose keys they have. */
-    int64_t joined_shard;
+    int64_t shard_joined_ms;
     uint64_t current_epoch, last_vote_epoch;
     int64_t claimed_time;      /* when this node last took an epoch without an election */
     uint64_t announced_epoch;  /* that this node intends to take: see epoch.c; 0: none */

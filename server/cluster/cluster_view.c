@@ -135,7 +135,7 @@ struct cluster_view *cluster_view_create(
     view->myself = cluster_view_index_of(cluster, cluster->myself);
     if (node_is_primary(cluster->myself))
         view->leftovers = cluster->slots.leftovers;
-    view->joined_shard = cluster->joined_shard;
+    view->shard_joined_ms = cluster->shard_joined_ms;
     view->awaits_successor = node_role_awaits_successor(cluster);
     view->has_loading_sibling = cluster->has_loading_sibling;
     view->delays_syncs = cluster->health.delays_syncs;

@@ -45,7 +45,7 @@ struct cluster_view {
     uint64_t slots_version;       /* grows with each change of these three */
     const uint64_t *page_changes; /* by slot / SLOT_PAGE: grows with each change in that page */
     struct slot_set leftovers;    /* see ownership.c; a replica has none */
-    int64_t joined_shard;         /* see struct cluster */
+    int64_t shard_joined_ms;      /* see struct cluster */
     bool awaits_successor;        /* see node_role_awaits_successor() */
     bool has_loading_sibling;     /* another node may take over when it has loaded its data */
     bool delays_syncs;            /* this restarted primary sends no snapshots yet (health.c) */

@@ -46,7 +46,7 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
     if (is_other)
         cluster->role.data = PRIMARY_DATA_OTHER;
     if (cluster->role.data == PRIMARY_DATA_OTHER)
-        cluster->joined_shard = cluster->now;
+        cluster->shard_joined_ms = cluster->now;
     if (is_other || primary->slot_count == 0) /* it was chosen although it has no slots */
         node_role_forget_successions(cluster);
     myself->shard_id = primary->shard_id;

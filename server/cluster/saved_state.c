@@ -77,7 +77,7 @@ bool saved_state_restore(struct cluster *cluster, const struct topology *saved, 
 {
     cluster->current_epoch = saved->current_epoch;
     cluster->last_vote_epoch = saved->last_vote_epoch;
-    cluster->joined_shard = saved->joined_shard;
+    cluster->shard_joined_ms = saved->shard_joined_ms;
     for (size_t i = 0; i < saved->count; i++)
         if ((saved->nodes[i].flags & NODE_HANDSHAKE) == 0 &&
             !saved_state_restore_node(cluster, &saved->nodes[i], error))
@@ -154,8 +154,8 @@ void saved_state_write(const struct cluster *cluster, struct buffer *out)
         if (!node_has(cluster->nodes.items[i], NODE_HANDSHAKE))
             saved_state_write_node(cluster, cluster->nodes.items[i], out);
     saved_state_write_leftovers(&cluster->slots.leftovers, out);
-    if (cluster->joined_shard != 0)
-        buffer_printf(out, "vars joinedShard %" PRId64 "\n", cluster->joined_shard);
+    if (cluster->shard_joined_ms != 0)
+        buffer_printf(out, "vars joinedShard %" PRId64 "\n", cluster->shard_joined_ms);
     buffer_printf(out, "vars currentEpoch %" PRIu64 " lastVoteEpoch %" PRIu64 "\n",
         cluster->current_epoch, cluster->last_vote_epoch);
 }

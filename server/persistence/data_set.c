@@ -294,11 +294,11 @@ static bool data_set_is_of_my_shard(int64_t written_ms)
 {
     enum { MTIME_LAG_MS = 20 }; /* file systems use a coarse clock */
     const struct cluster_view *view = current_view_hold();
-    bool mine =
-        view == NULL ||
-        (last_file.names_shard
-                ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
-                : written_ms + MTIME_LAG_MS >= view->joined_shard && data_set_has_own_keys(view));
+    bool mine = view == NULL ||
+                (last_file.names_shard
+                        ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
+                        : written_ms + MTIME_LAG_MS >= view->shard_joined_ms &&
+                              data_set_has_own_keys(view));
     current_view_release(view);
     return mine;
 }

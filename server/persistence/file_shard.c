@@ -10,8 +10,8 @@ struct shard_field {
     bool exists;
     struct node_id shard; /* empty: not a shard's complete data */
     struct node_id provisional;
-    bool has_loaded_keys; /* the node has started with keys from this file */
-    int64_t joined_shard; /* that of the view at that time */
+    bool has_loaded_keys;    /* the node has started with keys from this file */
+    int64_t shard_joined_ms; /* the view's value when the file was loaded */
 };
 
 /* These two belong to the snapshotter's thread. */
@@ -33,7 +33,7 @@ static bool file_shard_is_replica(void)
 static int64_t file_shard_joined_ms(void)
 {
     const struct cluster_view *view = current_view_hold();
-    int64_t joined = view ? view->joined_shard : 0;
+    int64_t joined = view ? view->shard_joined_ms : 0;
     current_view_release(view);
     return joined;
 }
@@ -78,7 +78,7 @@ void file_shard_note_loaded(enum shard_file file)
     struct shard_field field = { .exists = shard != NULL,
         .provisional = data_set_named_provisional(),
         .has_loaded_keys = data_set_count_keys() > 0,
-        .joined_shard = file_shard_joined_ms() };
+        .shard_joined_ms = file_shard_joined_ms() };
     snprintf(field.shard.text, sizeof field.shard.text, "%s", shard ? shard : "");
     file_shard_set(file, &field);
 }
@@ -94,7 +94,7 @@ bool file_shard_is_outdated(enum shard_file file)
     /* A file without the field doesn't count if it is older than the node's last change of shard.
      * And provisional writes would be appended to an AOF that lacks the mark. */
     if (!named.exists && file == SHARD_FILE_RDB)
-        return named.has_loaded_keys && named.joined_shard != file_shard_joined_ms();
+        return named.has_loaded_keys && named.shard_joined_ms != file_shard_joined_ms();
     if (!named.exists)
         return node_id_is_set(&data.provisional) || file_shard_joined_ms() > 0;
     return !node_id_equal(&named.shard, &data.shard) ||
