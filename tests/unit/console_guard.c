@@ -305,6 +305,10 @@ Test(console_guard, a_restarted_replica_is_preferred_to_an_outdated_one)
         const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
         cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
         cr_expect_eq(strstr(advice, "and 7005 (3,000 keys") == NULL, from_rdb, "%s", advice);
+        cr_expect_eq(
+            strstr(advice, "7005 (3,000 keys; copy its files before SAVE overwrites them), "
+                           "and copy their RDB") == NULL,
+            from_rdb, "%s", advice);
         cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).other_count == 0, from_rdb);
         cr_expect(recovery_find(model, primary, fake_cluster_find(model, 7005)).needs_consent);
         outage_expect_guard(model, (struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 },
