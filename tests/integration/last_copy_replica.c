@@ -571,6 +571,13 @@ static bool knows_offset(struct node *node, struct node *replica)
         scratch_printf("replication-offset, %s,", node_info(replica, "slave_repl_offset")));
 }
 
+static bool sees_offset_above(struct node *viewer, struct node *node, long offset)
+{
+    static const char field[] = "replication-offset, ";
+    const char *id = node_id(node), *entry = strstr(node_text(viewer, "CLUSTER SHARDS"), id);
+    return entry && atol(strstr(entry, field) + strlen(field)) > offset;
+}
+
 /* The primary runs Redis, whose offset begins again at 0 when it loads its append-only file. One
  * replica can't store its snapshot. Returns the other one, after the primary has died. */
 static struct node *restart_beside_full_replica(bool is_outdated)
@@ -583,6 +590,8 @@ static struct node *restart_beside_full_replica(bool is_outdated)
     struct node *primary = cluster->nodes[0], *full = cluster->nodes[3], *other = cluster->nodes[4];
     node_expect(primary, "OK", "SET {b}old %s", scratch_printf("%09000d", 0));
     wait_until(20000, node_in_sync(full, primary) && node_in_sync(other, primary));
+    /* Otherwise it can't see the sibling's offset fall. */
+    wait_until(20000, sees_offset_above(full, other, 9000));
     if (is_outdated) {
         disconnect_replica(other, primary);
         node_expect(primary, "OK", "SET {b}newer %s", scratch_printf("%02000d", 0));
