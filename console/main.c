@@ -60,7 +60,7 @@ static struct shown *main_open(const struct cli_options *options, int *code, str
     if (cli_options_finish(own, error))
         shown->client = client_new(&own->client, error);
     bool open = shown->client != NULL;
-    if (open && own->seeds.count > 1 && !seeds_choose(shown->client, &own->seeds, error)) {
+    if (open && !seeds_choose(shown->client, &own->seeds, error)) {
         *code = CLI_NO_CONNECTION;
         open = false;
     }
@@ -70,6 +70,7 @@ static struct shown *main_open(const struct cli_options *options, int *code, str
     }
     struct model_options model_options = { .limit_ms = own->timeout_ms };
     shown->model = model_new(shown->client, own->seeds.nodes, 1, &model_options);
+    shown->model->given_seeds = own->seeds;
     shard_letters_recall(shown->model);
     model_poll_start(shown->model);
     return shown;

@@ -54,7 +54,7 @@ static int cli_connect(struct cli *cli)
     struct seeds *seeds = &cli->options.seeds;
     struct error error;
     int code = cli_open_client(cli);
-    if (code != CLI_DONE || seeds->count == 1 || cli->command->own_nodes)
+    if (code != CLI_DONE || cli->command->own_nodes)
         return code;
     if (!seeds_choose(cli->client, seeds, &error))
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);

@@ -199,6 +199,7 @@ struct model *cli_model_unasked(struct cli *cli)
         struct model_options options = { .interval_ms = cli->poll_ms > 0 ? cli->poll_ms : POLL_MS,
             .limit_ms = cli_request_ms(cli) };
         cli->model = model_new(cli->client, &cli->options.seed, 1, &options);
+        cli->model->given_seeds = cli->options.seeds;
         shard_letters_recall(cli->model);
     }
     return cli->model;

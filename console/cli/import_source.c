@@ -708,7 +708,7 @@ int import_connect(struct import *import)
     source.client.answer_max = (size_t)1 << 30;
     import->client = client_new(&source.client, &error);
     if (import->client == NULL || !client_resolve(&source.seeds.nodes[0], &error) ||
-        (source.seeds.count > 1 && !seeds_choose(import->client, &source.seeds, &error)))
+        !seeds_choose(import->client, &source.seeds, &error))
         return cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", error.text);
     import->reader.client = import->client;
     import->sources[0] = source.seeds.nodes[0];

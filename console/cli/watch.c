@@ -103,7 +103,7 @@ static int watch_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     cli->poll_ms = WATCH_POLL_MS;
     cli->lines = true;
-    struct model *model = cli_model(cli);
+    struct model *model = cli_model_with_forgotten(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     struct watching watching = { .cli = cli, .model = model };

@@ -120,6 +120,8 @@ static bool seeds_are_asked(void *context)
 bool seeds_choose(struct client *client, struct seeds *seeds, struct error *error)
 {
     size_t count = seeds->count;
+    if (count <= 1 || seeds->is_chosen)
+        return true;
     struct seeds_search search = { .waiting = count };
     struct seeds_request requests[SEEDS_MAX];
     for (size_t i = 0; i < count; i++) {
@@ -129,11 +131,13 @@ bool seeds_choose(struct client *client, struct seeds *seeds, struct error *erro
             &requests[i], "PING", NULL);
     }
     client_run_until(client, seeds_are_asked, &search, -1);
-    if (search.found != NULL) {
-        seeds->nodes[0] = *client_node_address(search.found);
-        seeds->count = 1;
-    }
-    for (size_t i = 0; i < count; i++)
+    seeds->is_chosen = search.found != NULL;
+    for (size_t i = 0; i < count; i++) {
+        if (search.nodes[i] == search.found) {
+            seeds->nodes[i] = seeds->nodes[0];
+            seeds->nodes[0] = *client_node_address(search.found);
+        }
         client_node_free(search.nodes[i]);
-    return search.found != NULL || error_set(error, "no node answers: %s", search.error.text);
+    }
+    return seeds->is_chosen || error_set(error, "no node answers: %s", search.error.text);
 }

@@ -1,8 +1,11 @@
-/* Nodes that are healthy but can't be polled: they announce addresses that don't work from here, or
- * there are too many of them. */
+/* Nodes that are healthy but can't be reached: their addresses have changed or don't work from
+ * here, or there are too many of them. */
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
+#include "console/model/recovery_backup.h"
+
+enum { GOSSIP_MS = 5000 }; /* nodes that start together need time to connect */
 
 /* Whether this node has never been reached, although the node that answers has a link to it. */
 static bool findings_is_out_of_reach(const struct model *model, int from, int about)
@@ -68,6 +71,53 @@ static void findings_find_out_of_reach(
     findings_explain_by_reach(model, findings, from, finding);
 }
 
+/* Whether the node doesn't answer us at the address that another node has for it. */
+static bool findings_is_elsewhere(const struct model_node *node, const struct address *known)
+{
+    return !address_equal(known, &node->address) &&
+           (!address_equal(known, &node->announced) ||
+               node->at_announced != MODEL_ANNOUNCED_NO_FAULT);
+}
+
+/* A node with a new address tells the others, but only if it can still reach one of them. */
+static void findings_find_changed_addresses(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    const struct address *old = NULL;
+    int moved = MODEL_NOBODY;
+    int64_t age;
+    for (int from = 0; from < (int)model->node_count; from++) {
+        for (int about = 0; about < (int)model->node_count; about++) {
+            if (from == about || model->nodes[from]->contact != MODEL_ANSWERED ||
+                model->nodes[about]->contact != MODEL_ANSWERED)
+                continue;
+            if (model_opinion(model, from, about, &age) == MODEL_THINKS_OK)
+                return;
+            const struct model_view_line *line = model_find_line(model, from, about);
+            if (old == NULL && line != NULL && line->node->address.port != 0 &&
+                findings_is_elsewhere(model->nodes[about], &line->node->address)) {
+                old = &line->node->address;
+                moved = about;
+            }
+        }
+    }
+    if (old == NULL)
+        return;
+    struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
+        "no node can reach another, and their addresses seem to have changed: for example, they "
+        "look for %s at %s:%u",
+        finding_node_name(model, moved).text, old->ip, old->port);
+    finding_advise(finding, "run CLUSTER MEET NEW-IP PORT on each node, for each of the others. If "
+                            "the addresses haven't "
+                            "changed, check the cluster bus ports");
+    recovery_backup_advise_first(finding, model, MODEL_NOBODY);
+    for (size_t i = 0; i < findings->total; i++) {
+        struct finding *other = findings->items[i];
+        if (other != finding && other->cause == NULL && other->row->place == FINDING_IN_GOSSIP)
+            other->cause = finding;
+    }
+}
+
 static void findings_find_not_asked(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -89,6 +139,8 @@ static void findings_find_not_asked(
 const struct finding_row findings_of_reach[] = {
     { "nodes-not-asked", FINDING_WARNING, 0, findings_find_not_asked,
         "nothing: the limit applies only to slotctl", FINDING_IN_GOSSIP },
+    { "addresses-changed", FINDING_PROBLEM, GOSSIP_MS, findings_find_changed_addresses,
+        "the nodes reply with CLUSTERDOWN, or redirect to the old addresses", FINDING_IN_GOSSIP },
     { "nodes-out-of-reach", FINDING_WARNING, 0, findings_find_out_of_reach,
         "nothing, if they are on the same network as the nodes", FINDING_IN_GOSSIP },
     { NULL },

@@ -8,6 +8,7 @@
 
 #include "common/buffer.h"
 #include "common/error.h"
+#include "console/client/seeds.h"
 #include "console/model/event.h"
 #include "console/model/findings.h"
 #include "console/model/node.h"
@@ -79,6 +80,7 @@ struct model_lost_target {
 struct model {
     struct model_node **nodes; /* sorted by address; among them seeds that have never answered */
     size_t node_count;
+    struct seeds given_seeds; /* all that the user has named; see operation/members.h */
     struct model_shard *shards;
     size_t shard_count;
     struct model_slot slots[SLOT_COUNT];

@@ -202,7 +202,7 @@ enum members_answer { MEMBERS_SILENT, MEMBERS_GONE, MEMBERS_MISSED };
 
 struct members_question {
     struct members_search *search;
-    struct node_id id;
+    struct node_id id;        /* empty: the address is one of the model's given seeds */
     struct client_node *node; /* owned */
     bool was_importing;
     enum members_answer answer;
@@ -214,6 +214,13 @@ struct members_search {
     struct members_question questions[];
 };
 
+/* A node that hangs has accepted the connection, so its address is right. */
+static bool members_is_unreachable(const struct model *model, int index)
+{
+    return index != MODEL_NOBODY && (model->nodes[index]->contact >= MODEL_NO_CONNECTION ||
+                                        model->nodes[index]->address.port == 0);
+}
+
 static void members_on_answer(void *context, struct client_answer *answer)
 {
     struct members_question *question = context;
@@ -224,12 +231,38 @@ static void members_on_answer(void *context, struct client_answer *answer)
     if (answer->reply == NULL || reply_is_error(answer->reply) ||
         !reply_text(answer->reply, &text) || !model_view_parse(text, &view, &error))
         return;
-    question->answer =
-        node_id_equal(&model_view_own(&view)->id, &question->id) &&
-                members_is_missed(question->search->model, &view, question->was_importing)
-            ? MEMBERS_MISSED
-            : MEMBERS_GONE;
+    const struct model *model = question->search->model;
+    const struct node_id *id = &model_view_own(&view)->id;
+    bool is_missed = node_id_is_set(&question->id)
+                         ? node_id_equal(id, &question->id) &&
+                               members_is_missed(model, &view, question->was_importing)
+                         : members_is_unreachable(model, model_find_id(model, id));
+    question->answer = is_missed ? MEMBERS_MISSED : MEMBERS_GONE;
     model_view_free(&view);
+}
+
+static struct members_question *members_ask(
+    struct members_search *search, const struct address *address)
+{
+    struct members_question *question = &search->questions[search->count++];
+    question->search = search;
+    question->node = client_node_new(model_poll_client(search->model), address);
+    client_node_send_words(
+        question->node, ASK_MS, members_on_answer, question, "CLUSTER", "NODES", NULL);
+    return question;
+}
+
+/* A node that seems to be down may be running at a new address. */
+static void members_ask_given_seeds(struct members_search *search)
+{
+    const struct model *model = search->model;
+    const struct seeds *seeds = &model->given_seeds;
+    bool is_needed = false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        is_needed |= members_is_unreachable(model, i);
+    for (size_t i = 1; is_needed && i < seeds->count; i++)
+        if (model_find_address(model, &seeds->nodes[i]) == MODEL_NOBODY)
+            members_ask(search, &seeds->nodes[i]);
 }
 
 struct members_search *members_search_start(struct model *model)
@@ -238,7 +271,7 @@ struct members_search *members_search_start(struct model *model)
     json_t *all = state_file_read(members_file, &error), *entry = members_find_entry(all, model),
            *value;
     struct members_search *search = memory_alloc_zeroed(
-        1, sizeof *search + json_object_size(entry) * sizeof *search->questions);
+        1, sizeof *search + (json_object_size(entry) + SEEDS_MAX) * sizeof *search->questions);
     const char *name;
     search->model = model;
     json_object_foreach(entry, name, value)
@@ -250,14 +283,11 @@ struct members_search *members_search_start(struct model *model)
             text == NULL || !members_may_matter(model, value) ||
             !address_parse(bytes_of(text), &address, &error))
             continue;
-        struct members_question *question = &search->questions[search->count++];
-        *question = (struct members_question){ .search = search,
-            .id = id,
-            .node = client_node_new(model_poll_client(model), &address),
-            .was_importing = json_is_true(json_object_get(value, "importing")) };
-        client_node_send_words(
-            question->node, ASK_MS, members_on_answer, question, "CLUSTER", "NODES", NULL);
+        struct members_question *question = members_ask(search, &address);
+        question->id = id;
+        question->was_importing = json_is_true(json_object_get(value, "importing"));
     }
+    members_ask_given_seeds(search);
     json_decref(all);
     return search;
 }

@@ -115,3 +115,41 @@ Test(wrong_address, an_outdated_ip_address_is_reported_but_prevents_no_failover,
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect_eq(slotctl("-p %d --yes failover %s", port, id), 0, "%s", slotctl_output);
 }
+
+static const char *config_for_ip(const char *ip)
+{
+    return scratch_printf(
+        "bind 127.0.0.1 %s\nbind-source-addr %s\ncluster-announce-ip %s\n"
+        "protected-mode no\nappendonly yes\nappendfsync always\ncluster-node-timeout "
+        "2000\nrepl-diskless-sync-delay 0\n",
+        ip, ip, ip);
+}
+
+static void a_primary_with_a_new_address_is_not_replaced(void)
+{
+    struct node *primary = node_start_owner("%s", config_for_ip("127.0.0.2"));
+    struct node *replica = node_start("cluster-enabled yes\n%s", config_for_ip("127.0.0.2"));
+    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.2 %d", node_port(replica));
+    wait_until(
+        20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(replica);
+    node_expect(primary, "OK", "SET k v");
+    node_kill(primary);
+    for (int i = 0; i < 2; i++) {
+        node_add_config(i == 0 ? primary : replica, "%s", config_for_ip("127.0.0.3"));
+        node_restart(i == 0 ? primary : replica);
+    }
+    const char *both =
+        scratch_printf("-h 127.0.0.3:%d,127.0.0.3:%d", node_port(replica), node_port(primary));
+    cr_expect(wait_for(30000, slotctl_finds(both, "addresses-changed", "problem", "127.0.0.2")),
+        "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("slots-not-served"), "%s", slotctl_output);
+
+    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.3 %d", node_port(replica));
+    node_expect(replica, "OK", "CLUSTER MEET 127.0.0.3 %d", node_port(primary));
+    wait_until(30000, node_in_sync(replica, primary));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
+}
+
+TEST_BOTH(wrong_address, a_primary_with_a_new_address_is_not_replaced, CASE_TEST)
