@@ -219,6 +219,7 @@ static int rolling_do_node(struct rolling *rolling)
         code = rolling_check_node(cli, node, program, rolling->syncs);
     struct rolling_sync before = { 0 };
     struct model_settings settings = { 0 };
+    json_t *run_ids = rolling_check_run_ids(cli->model);
     if (code == CLI_DONE) {
         settings = cli->model->nodes[model_find_id(cli->model, &node->id)]->settings;
         rolling->syncs = rolling_needs_sync(rolling); /* another replica may have taken over */
@@ -250,6 +251,9 @@ static int rolling_do_node(struct rolling *rolling)
     if (code == CLI_DONE && rolling->syncs && before.is_required)
         interrupted_forget_unsynced(cli->model, &node->id);
     rolling_sync_expect(cli->model, &node->id, false);
+    if (code == CLI_DONE)
+        code = rolling_check_restarts(cli, node, run_ids);
+    json_decref(run_ids);
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
@@ -542,6 +546,7 @@ const struct cli_command rolling_command = {
         "node, and must not return before the node has stopped. If several nodes share a host, a "
         "command that uses {host} must also use {port} or {id}. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
+        "It stops if any other node has been restarted meanwhile. "
         "Nothing is run if a node is down at the start, if one of these primaries has no replica, "
         "or if a replica lacks JSON documents. Other users can see the command's "
         "arguments while it runs, so pass passwords in its environment. slotctl doesn't store a "

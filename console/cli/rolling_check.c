@@ -355,3 +355,30 @@ int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
         rolling_warn_of_sync_obstacles(cli, nodes, synced);
     return code;
 }
+
+json_t *rolling_check_run_ids(const struct model *model)
+{
+    json_t *run_ids = json_object();
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->run_id[0] != '\0')
+            json_object_set_new(
+                run_ids, model->nodes[i]->id.text, json_string(model->nodes[i]->run_id));
+    return run_ids;
+}
+
+/* Next time, such a command could restart a primary that hasn't handed over. */
+int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const json_t *run_ids)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        const char *before = json_string_value(json_object_get(run_ids, other->id.text));
+        if (before != NULL && other->run_id[0] != '\0' && strcmp(before, other->run_id) != 0 &&
+            !node_id_equal(&other->id, &node->id))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s was restarted while it was the turn of %s. Make sure that the command restarts "
+                "only the node that it is run for",
+                finding_node_name(model, i).text, node->name);
+    }
+    return CLI_DONE;
+}

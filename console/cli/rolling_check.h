@@ -22,4 +22,9 @@ int rolling_check_others(struct cli *cli, const struct cli_node *node);
 int rolling_check_node(
     struct cli *cli, const struct cli_node *node, const char *program, bool syncs);
 
+/* The run IDs of all nodes, by node ID. The caller frees the object with json_decref. */
+json_t *rolling_check_run_ids(const struct model *model);
+/* Fails if any other node has been restarted since these run IDs were taken. */
+int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const json_t *run_ids);
+
 #endif

@@ -78,6 +78,17 @@ Test(console_rolling_resume, a_node_that_has_left_is_not_among_the_remaining_nod
     cr_assert(rest != NULL && strchr(rest, ',') == NULL, "%s", slotctl_output);
 }
 
+Test(console_rolling_resume, a_command_that_restarts_another_node_is_not_repeated, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "enable-debug-command yes\n");
+    int a = node_port(cluster->nodes[1]), b = node_port(cluster->nodes[2]);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d sh -c 'redis-cli -p %d debug restart; true'",
+                     cluster_first_port(cluster), a, b),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("%d was restarted while it was the turn of %d", b, a)),
+        "%s", slotctl_output);
+}
+
 Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same_time)
 {
     struct cluster *cluster = cluster_start(1, 1, "");
