@@ -178,6 +178,16 @@ static void plan_rebalance_note_large_slots(
         plan_note(plan, "the same applies to %u more slots", count - NOTED);
 }
 
+static void plan_rebalance_note_absent_nodes(
+    const struct model *model, const struct balance *balance, struct plan *plan)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]) &&
+            balance->nodes[i].weight > 0)
+            plan_note(
+                plan, "%s doesn't answer, so it gets no slots", finding_node_name(model, i).text);
+}
+
 /* A sample of keys can miss the few that are large. Then the node has much more than the
  * estimate. */
 static void plan_rebalance_note_missed_keys(
@@ -281,6 +291,7 @@ static void plan_rebalance_with(
         balance->owners[s] = model->slots[s].owner;
     balance_set_shares(balance);
     plan->distance = balance_distance(balance);
+    plan_rebalance_note_absent_nodes(model, balance, plan);
     plan_rebalance_note_missed_keys(model, balance, plan);
     bool by_load = plan->by == PLAN_BY_LOAD;
     bool idle = by_load && plan_rebalance_is_idle(balance, IDLE_LOAD);

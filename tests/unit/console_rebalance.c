@@ -446,6 +446,15 @@ Test(console_rebalance, refuses_what_makes_no_sense)
             rebalance(wrong[i].by, wrong[i].weights, wrong[i].threshold), &error, wrong[i].reason);
 }
 
+Test(console_rebalance, a_primary_that_is_left_out_is_named)
+{
+    new_cluster("0-5460", "10923-16383");
+    fake_cluster_kill(model, 7004);
+    model->nodes[fake_cluster_find(model, 7004)]->replica = false;
+    cr_assert(rebalance(NULL, NULL, NULL), "%s", error.text);
+    expect_plan_text_with(&plan, "7004 doesn't answer, so it gets no slots");
+}
+
 Test(console_rebalance, a_node_that_is_emptied_meanwhile_does_not_stand_for_its_new_shard)
 {
     new_cluster("0-5460", "10923-16383");
