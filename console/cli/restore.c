@@ -63,6 +63,22 @@ static void restore_print_missing_slots(const struct restore *restore)
             restore->cli, "  the backup is incomplete: it lacks %s\n", format_slots(&missing).text);
 }
 
+/* Lets the user notice the wrong backup before it overwrites anything. */
+static void restore_print_age(const struct restore *restore)
+{
+    int64_t oldest = 0;
+    struct format when;
+    for (size_t i = 0; i < restore->source.count; i++) {
+        int64_t saved_at = restore->source.files[i].saved_at;
+        if (saved_at > 0 && (oldest == 0 || saved_at < oldest))
+            oldest = saved_at;
+    }
+    cli_set(restore->cli, "saved_at", oldest > 0 ? json_integer(oldest) : json_null());
+    if (oldest > 0)
+        cli_print(restore->cli, "  the %s was saved at %s\n",
+            restore->source.count == 1 ? "file" : "oldest file", format_utc(&when, oldest));
+}
+
 static void restore_print_plan(const struct restore *restore)
 {
     struct cli *cli = restore->cli;
@@ -84,6 +100,7 @@ static void restore_print_plan(const struct restore *restore)
         : restore->is_continued
             ? "of them already exist; only those known to be unchanged will be overwritten"
             : "of them already exist and will be overwritten");
+    restore_print_age(restore);
     restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')
         cli_print(
@@ -484,6 +501,7 @@ static const struct cli_field restore_fields[] = {
         "keys in databases that the cluster doesn't have, or that --from-database excludes" },
     { "strays", "keys skipped because they were on nodes that didn't own their slots" },
     { "existing", "keys that already exist in the cluster" },
+    { "saved_at", "when the oldest file was saved, in seconds since 1970, or null" },
     { "missing_slots", "number of slots that the backup lacks, or null if it has no manifest" },
     { "damage", "a description of the unreadable parts of the files, or null" },
     { "functions", "function libraries" },

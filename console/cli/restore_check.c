@@ -193,6 +193,7 @@ static void restore_check_file(struct restore *restore, struct restore_file *fil
     file->is_damaged = !ok;
     file->readable = keys;
     file->modified_ns = input.modified_ns;
+    file->saved_at = input.saved_at;
     restore->files_bytes += (int64_t)input.size;
     cli_rdb_close(&input);
 }

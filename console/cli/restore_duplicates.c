@@ -55,7 +55,6 @@ static void restore_collect_names(
         ok = rdb_skip_value(&input.reader, &record.key, &error) &&
              (++keys % LOOK_KEYS != 0 || !cli_interrupt_look(&restore->interrupt));
     }
-    file->saved_at = input.saved_at;
     cli_rdb_close(&input);
 }
 
@@ -88,14 +87,12 @@ int restore_fail_duplicates(const struct restore *restore)
     struct format count;
     for (size_t i = 0; i < restore->source.count; i++) {
         const struct restore_file *file = &restore->source.files[i];
-        time_t saved_at = (time_t)file->saved_at;
-        struct tm utc;
-        char when[60] = "";
+        struct format when;
         if (!file->has_duplicates)
             continue;
-        if (saved_at > 0 && gmtime_r(&saved_at, &utc) != NULL)
-            strftime(when, sizeof when, ", saved at %Y-%m-%d %H:%M:%S UTC", &utc);
-        buffer_printf(&list, "\n  %s%s", strrchr(file->path, '/') + 1, when);
+        buffer_printf(&list, "\n  %s", strrchr(file->path, '/') + 1);
+        if (file->saved_at > 0)
+            buffer_printf(&list, ", saved at %s", format_utc(&when, file->saved_at));
     }
     int code = cli_fail(restore->cli, CLI_PROBLEM,
         "nothing was written, because %s %s in more than one of these files:%.*s\n"

@@ -17,9 +17,9 @@ struct restore_file {
     bool is_damaged;
     int64_t readable; /* keys */
     int64_t modified_ns;
+    int64_t saved_at; /* seconds since 1970; 0: not known */
     /* Set by restore_find_duplicates. */
     bool has_duplicates; /* another file has some of its keys, too */
-    int64_t saved_at;    /* seconds since 1970; 0: not known */
 };
 
 struct restore_source {

@@ -148,6 +148,16 @@ const char *format_clock(struct format *out, int64_t wall_ms)
     return out->text;
 }
 
+const char *format_utc(struct format *out, int64_t seconds)
+{
+    time_t moment = (time_t)seconds;
+    struct tm utc;
+    if (gmtime_r(&moment, &utc) == NULL ||
+        strftime(out->text, sizeof out->text, "%Y-%m-%d %H:%M:%S UTC", &utc) == 0)
+        snprintf(out->text, sizeof out->text, "an invalid time");
+    return out->text;
+}
+
 const char *format_day_clock(struct format *out, int64_t wall_ms, int64_t now_wall_ms)
 {
     struct tm then, now;

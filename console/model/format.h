@@ -36,6 +36,8 @@ const char *format_seconds(struct format *out, int64_t ms);
 const char *format_moment(struct format *out, int64_t wall_ms, int64_t now_wall_ms);
 /* The local time, "12:01:07". */
 const char *format_clock(struct format *out, int64_t wall_ms);
+/* 2027-01-05 17:54:50 UTC, for seconds since 1970 */
+const char *format_utc(struct format *out, int64_t seconds);
 /* The same for a list that may go back for days: "Dec 20 12:01" if it wasn't today. */
 const char *format_day_clock(struct format *out, int64_t wall_ms, int64_t now_wall_ms);
 

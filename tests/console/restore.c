@@ -126,6 +126,7 @@ Test(console_restore, restore_fails_if_it_skips_keys_of_foreign_slots, VARIANT_T
     cr_expect_eq(
         slotctl("-p %d --yes restore %s", port, scratch_path("b")), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("one by one with --missing"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the oldest file was saved at 2"), "%s", slotctl_output);
     node_expect(one, "1", "DBSIZE");
     slotctl("-p %d resume", port);
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
