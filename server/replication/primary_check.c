@@ -228,17 +228,24 @@ static enum identity primary_check_identity(struct primary_link *link, struct er
     return IDENTITY_STRANGER;
 }
 
-/* Whether the primary has connected to the cluster bus since the last data of its stream. */
-static bool primary_check_has_returned(const struct primary_link *link)
+/* Whether the primary may still be running, according to its links on the cluster bus. If it has
+ * crashed, the outbound link breaks with the next PING at the latest. An inbound link can outlast
+ * its host, so it counts only if it is new, or while the outbound one is being reopened. */
+static bool primary_check_is_on_bus(const struct primary_link *link)
 {
     int64_t received = primary_check_received_ms(link);
     const struct cluster_view *view = current_view_hold();
-    bool has_returned = false;
-    for (size_t i = 0; i < view->link_count; i++)
-        has_returned |= view->links[i].inbound && view->links[i].created > received &&
-                        node_id_equal(&view->nodes[view->links[i].node].id, &link->target.node);
+    bool is_on_bus = false;
+    for (size_t i = 0; i < view->link_count; i++) {
+        const struct cluster_view_link *bus = &view->links[i];
+        const struct cluster_view_node *node = &view->nodes[bus->node];
+        bool is_overdue = node->ping_sent != 0 && clock_unix_ms() - node->ping_sent > BUS_NEWS_MS;
+        if (node_id_equal(&node->id, &link->target.node))
+            is_on_bus |= !bus->inbound || bus->created > received ||
+                         (!is_overdue && !(node->flags & NODE_NO_ADDRESS));
+    }
     current_view_release(view);
-    return has_returned;
+    return is_on_bus;
 }
 
 /* A node with another ID may be the primary after the loss of its disk. But the primary may also be
@@ -250,7 +257,7 @@ bool primary_check_may_sync(
     enum identity identity = primary_check_identity(link, error);
     if (identity != IDENTITY_STRANGER)
         return identity == IDENTITY_PRIMARY && primary_check_data(link, question, error);
-    if (primary_check_has_returned(link))
+    if (primary_check_is_on_bus(link))
         primary_link_set_lost_data(link->target.generation, false);
     else if (link->has_followed &&
              (link->doubted_ms != 0 || clock_unix_ms() - question->current_ms < WATCH_GAP_MS))

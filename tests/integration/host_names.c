@@ -96,6 +96,21 @@ Test(host_names, empty_stranger_at_the_old_address_causes_no_failover, VARIANT_T
     cr_expect_not(node_log_has(replica, "tries to take over"));
 }
 
+Test(host_names, empty_stranger_at_the_client_port_of_a_running_primary_causes_no_failover)
+{
+    struct cluster *cluster = cluster_start(1, 1, "cluster-node-timeout 600000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct node *stranger = node_start("cluster-enabled yes\n");
+    node_expect(primary, "OK", "SET b v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-port %d cluster-announce-bus-port %d",
+        node_port(stranger), node_port(primary) + 10000);
+    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(replica));
+    wait_until(
+        20000, node_log_has(replica, "is not node") || node_log_has(replica, "tries to take over"));
+    cr_expect_not(node_log_has(replica, "tries to take over"));
+}
+
 /* The connections to the old address would hang for longer than the test may take. */
 Test(host_names, empty_primary_at_a_new_address_is_replaced, VARIANT_TEST)
 {
