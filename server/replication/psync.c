@@ -239,11 +239,16 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
         (long long)history.second_offset);
 }
 
-static bool psync_is_ahead(const struct psync *psync)
+/* Whether the replica may have writes that this node lost in a restart. Append-only files and early
+ * RDB files leave no second ID, so an unknown ID counts. After a change of role, writes that this
+ * node lacks were given up on purpose. */
+static bool psync_may_be_ahead(const struct psync *psync)
 {
     struct journal_history history = journal_history(replicas_journal());
-    return (strcmp(psync->id, history.id) == 0 || strcmp(psync->id, history.second_id) == 0) &&
-           psync->offset - 1 > journal_offset(replicas_journal());
+    if (strcmp(psync->id, history.id) == 0)
+        return psync->offset - 1 > journal_offset(replicas_journal());
+    int64_t shared = strcmp(psync->id, history.second_id) == 0 ? history.second_offset : 1;
+    return role_generation() == 0 && psync->offset > shared;
 }
 
 /* The connection is that of a client again, until it sends the next PSYNC. */
@@ -270,7 +275,7 @@ static void psync_attach(struct session *session, const struct psync *psync)
     if (!wants_all) {
         replicas_count_event(REPLICAS_PARTIAL_REFUSED);
         psync_log_refusal(replica, psync);
-        replica->is_ahead = psync_is_ahead(psync);
+        replica->may_be_ahead = psync_may_be_ahead(psync);
     }
     if (replica->capabilities & REPLICA_DUAL_CHANNEL && !psync->old) {
         psync_offer_dual_channel(session, replica);

@@ -49,7 +49,7 @@ struct replica {
     _Atomic bool is_stopped; /* see replicas_stop_sending */
 
     /* The worker writes these, and any thread may read them. */
-    _Atomic bool is_ahead;        /* its PSYNC named this node's history, at a later offset */
+    _Atomic bool may_be_ahead;    /* it may have writes that this node lost in a restart */
     _Atomic bool awaits_snapshot; /* was told to request its snapshot on another connection */
 
     /* Only for the worker. */

@@ -14,6 +14,7 @@
 #include "server/request/condition.h"
 #include "server/request/executor.h"
 #include "server/request/pause.h"
+#include "server/script/libraries.h"
 #include "server/stats/slot_stats.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -177,12 +178,16 @@ void replicas_remove(struct replica *replica)
     pthread_mutex_unlock(&mutex);
 }
 
-/* Whether a snapshot would overwrite newer data, as after a start from an old file. The node may be
- * shutting down to prevent just that. The mutex is held. */
-static bool replicas_any_waiting_is_ahead(void)
+/* Whether a snapshot could overwrite newer data, as after a start from an old file. The node may be
+ * shutting down to prevent just that. A snapshot channel belongs to the connection that has sent
+ * PSYNC from the same address. The mutex is held. */
+static bool replicas_may_be_ahead(const struct replica *replica)
 {
-    for (const struct replica *replica = replicas.first; replica; replica = replica->next)
-        if (replica->state <= REPLICA_WAITING && replica->is_ahead)
+    if (!replica->is_snapshot_channel)
+        return replica->may_be_ahead;
+    for (const struct replica *other = replicas.first; other; other = other->next)
+        if (other->may_be_ahead && other->port == replica->port &&
+            strcmp(other->ip, replica->ip) == 0)
             return true;
     return false;
 }
@@ -193,13 +198,15 @@ static bool replicas_any_waiting_is_ahead(void)
 static void replicas_request_snapshots(int64_t now)
 {
     bool is_stopping = pause_is_for(PAUSE_SHUTDOWN);
-    if (is_stopping && (pause_is_final(PAUSE_SHUTDOWN) || replicas_any_waiting_is_ahead()))
+    if (pause_is_final(PAUSE_SHUTDOWN))
         return;
     struct snapshot_target *targets = NULL;
     int64_t latest =
         is_stopping ? now : now + config_number(CONFIG_REPL_DISKLESS_SYNC_DELAY) * 1000;
     for (struct replica *replica = replicas.first; replica; replica = replica->next) {
         if (replica->state != REPLICA_WAITING || replica->start_ms == 0 || replica->queue)
+            continue;
+        if (is_stopping && replicas_may_be_ahead(replica))
             continue;
         if (replica->start_ms > latest) /* the delay has been lowered */
             replica->start_ms = latest;
@@ -412,20 +419,19 @@ int64_t replicas_needed_offset(void)
 size_t replicas_count_lagging(void)
 {
     size_t count = 0;
-    bool has_keys = data_set_count_keys() > 0;
+    bool has_data = data_set_count_keys() > 0 || libraries_count() > 0;
     pthread_mutex_lock(&mutex);
     int64_t needed = replicas_needed_offset_locked();
-    bool begins_snapshots = !replicas_any_waiting_is_ahead();
     for (const struct replica *replica = replicas.first; replica; replica = replica->next) {
         if (replica->state == REPLICA_ONLINE)
             count += gate_follower_offset(replica->follower) < needed;
-        else if (replica->rdb_only || (!has_keys && needed <= 0))
+        else if (replica->rdb_only || (!has_data && needed <= 0))
             continue;
         else if (replica->state > REPLICA_WAITING)
             count++;
         else
-            count +=
-                begins_snapshots && (replica->state == REPLICA_WAITING || replica->awaits_snapshot);
+            count += !replica->may_be_ahead &&
+                     (replica->state == REPLICA_WAITING || replica->awaits_snapshot);
     }
     pthread_mutex_unlock(&mutex);
     if (count > 0)
@@ -441,9 +447,14 @@ void replicas_log_lagging(void)
     for (const struct replica *replica = replicas.first; replica; replica = replica->next) {
         if (replica->state == REPLICA_INTRODUCED)
             continue;
-        int64_t offset =
-            replica->state == REPLICA_ONLINE ? gate_follower_offset(replica->follower) : 0;
         attached++;
+        if (replica->state != REPLICA_ONLINE) {
+            log_write(LOG_WARNING,
+                "Lagging replica %s:%d: it has not finished its full resynchronization",
+                replica->ip, replica->port);
+            continue;
+        }
+        int64_t offset = gate_follower_offset(replica->follower);
         in_sync += offset >= needed;
         if (offset < needed)
             log_write(LOG_WARNING,

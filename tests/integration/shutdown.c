@@ -250,22 +250,49 @@ Test(shutdown, sends_a_delayed_snapshot_first)
     stop_before_snapshot("dual-channel-replication-enabled yes\n");
 }
 
-Test(shutdown, sends_no_old_snapshot_to_a_replica_with_newer_data)
+/* A new replica gets the old data all the same. */
+static void stop_with_old_file(bool is_saved_early, const char *program, const char *config)
 {
-    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
-    struct node *replica =
-        node_start_program("redis-server", "replicaof 127.0.0.1 %d\n", node_port(primary));
-    wait_until(20000, node_in_sync(replica, primary));
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n%s", config);
     node_write_keys(primary, 0, 10);
     node_expect(primary, "OK", "SAVE");
+    struct node *replica =
+        node_start_program(program, "replicaof 127.0.0.1 %d\n%s", node_port(primary), config);
+    wait_until(20000, node_in_sync(replica, primary));
+    if (!is_saved_early)
+        node_expect(primary, "OK", "SAVE");
     node_write_keys(primary, 10, 90);
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
     node_add_config(primary, "repl-diskless-sync-delay 600\nshutdown-timeout 600\n");
     node_restart(primary);
-    wait_until(20000, node_info_number(primary, "connected_slaves") > 0);
+    struct node *new = node_start_replica(primary, "%s", config);
+    wait_until(20000, node_info_number(primary, "connected_slaves") >= 2);
     stop_well(primary);
     node_expect_keys(replica, 100);
+    node_expect_keys(new, 10);
+}
+
+Test(shutdown, sends_no_old_snapshot_to_a_replica_with_newer_data)
+{
+    stop_with_old_file(false, "redis-server", "");
+    stop_with_old_file(true, "redis-server", "");
+    stop_with_old_file(true, NULL, "dual-channel-replication-enabled yes\n");
+}
+
+Test(shutdown, sends_a_delayed_snapshot_to_the_former_primary)
+{
+    struct node *old = node_start("repl-diskless-sync-delay 0\n");
+    struct node *new =
+        node_start_replica(old, "repl-diskless-sync-delay 600\nshutdown-timeout 600\n");
+    wait_until(20000, node_in_sync(new, old));
+    node_expect(new, "OK", "REPLICAOF NO ONE");
+    node_write_keys(old, 100, 1000);
+    node_write_keys(new, 0, 10);
+    node_expect(old, "OK", "REPLICAOF 127.0.0.1 %d", node_port(new));
+    wait_until(20000, node_info_number(new, "connected_slaves") > 0);
+    stop_well(new);
+    node_expect_keys(old, 10);
 }
 
 Test(shutdown, of_a_replica_waits_for_its_own_replica)
