@@ -71,6 +71,11 @@ static void findings_find_two_clusters(
         finding_node_name(model, strangers.other).text);
     if (strangers.link == MODEL_NOBODY)
         finding_advise(finding, "start slotctl again with the nodes of only one cluster");
+    else if (strangers.is_one_way)
+        finding_advise(finding,
+            "the cluster of %s knows nodes of the other one, so don't run CLUSTER MEET. To "
+            "separate them, run CLUSTER FORGET for these nodes on all nodes of that cluster",
+            finding_node_name(model, strangers.link).text);
     else
         finding_advise(finding,
             "%s knows nodes of both, so don't run CLUSTER MEET on it. First %s. Then stop it, and "

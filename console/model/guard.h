@@ -138,6 +138,7 @@ bool guard_saves_successor(const struct model *model, int replica);
  * the model has such a pair, the guard permits nothing. MODEL_NOBODY: there is no such node. */
 struct guard_strangers {
     int one, other, link;
+    bool is_one_way; /* `link` is one of the two: its cluster knows the other, but not vice versa */
 };
 struct guard_strangers guard_find_strangers(const struct model *model);
 /* False if there is such a pair. */

@@ -40,6 +40,37 @@ static bool guard_are_strangers(const struct model *model, int one, int other)
     return true;
 }
 
+static bool guard_has_succeeded(const struct model_node *node, const struct model_node *former)
+{
+    const char *id = node->figures.replid2;
+    return id[strspn(id, "0")] != '\0' &&
+           (strcmp(id, former->figures.replid) == 0 || strcmp(id, former->figures.replid2) == 0);
+}
+
+/* Whether the nodes that `one` knows claim all slots, and so do several nodes that are unknown to
+ * them. These may well know the first ones, after a handshake that wasn't returned. Former
+ * primaries that were forgotten after a failover aren't a cluster of their own. */
+static bool guard_ignores_cluster(const struct model *model, int one, int other)
+{
+    bool are_several = false;
+    if (model->disputed < SLOT_COUNT || !model_node_responds(model->nodes[one]) ||
+        guard_is_alone(model, one))
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (guard_knows(model, one, i) && guard_knows(model, i, other))
+            return false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
+        if (second == MODEL_NOBODY ||
+            guard_knows(model, one, owner) == guard_knows(model, one, second) ||
+            guard_has_succeeded(model->nodes[owner], model->nodes[second]) ||
+            guard_has_succeeded(model->nodes[second], model->nodes[owner]))
+            return false;
+        are_several |= owner != other && second != other;
+    }
+    return are_several;
+}
+
 /* Whether the viewer knows this node, or is unknown to it but knows another node of its cluster. */
 static bool guard_leads_to(const struct model *model, int viewer, int node)
 {
@@ -51,7 +82,7 @@ static bool guard_leads_to(const struct model *model, int viewer, int node)
 
 struct guard_strangers guard_find_strangers(const struct model *model)
 {
-    struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
+    struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY, false };
     for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
         if (slot->second_owner == MODEL_NOBODY ||
@@ -59,8 +90,13 @@ struct guard_strangers guard_find_strangers(const struct model *model)
             continue;
         pair.one = slot->owner;
         pair.other = slot->second_owner;
-        if (!guard_are_strangers(model, pair.one, pair.other))
+        if (!guard_are_strangers(model, pair.one, pair.other)) {
+            if (guard_ignores_cluster(model, pair.one, pair.other))
+                return (struct guard_strangers){ pair.one, pair.other, pair.other, true };
+            if (guard_ignores_cluster(model, pair.other, pair.one))
+                return (struct guard_strangers){ pair.one, pair.other, pair.one, true };
             continue;
+        }
         for (int i = 0; i < (int)model->node_count; i++)
             if (i != pair.one && i != pair.other && guard_leads_to(model, i, pair.one) &&
                 guard_leads_to(model, i, pair.other))
@@ -70,7 +106,7 @@ struct guard_strangers guard_find_strangers(const struct model *model)
             !(guard_is_alone(model, pair.one) || guard_is_alone(model, pair.other)))
             return pair;
     }
-    return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
+    return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY, false };
 }
 
 bool guard_check_one_cluster(const struct model *model, struct error *error)

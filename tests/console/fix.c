@@ -733,6 +733,29 @@ Test(console_fix, a_forgotten_node_does_not_lead_into_another_cluster, CASE_TEST
     cr_expect_eq(cluster_count_wrong(own, "k", 100), 0, "%s", slotctl_output);
 }
 
+/* As after CLUSTER MEET of a node that announces an address in the other cluster. */
+Test(console_fix, a_cluster_that_knows_another_is_not_merged_with_it, CASE_TEST)
+{
+    struct cluster *own = cluster_start(2, 0, "%s", ""), *other = cluster_start(2, 0, "%s", "");
+    cluster_fill(own, "k", 100);
+    for (int i = 0; i < 2; i++) {
+        struct node *node = own->nodes[i];
+        node_expect(node, "OK", "SAVE");
+        node_stop(node);
+        const char *path = node_path(node, "nodes.conf"), *text = file_read(path, NULL);
+        for (int o = 0; o < 2; o++)
+            text = scratch_printf("%s %s@%d master - 0 0 0 connected\n%s", node_id(other->nodes[o]),
+                node_address(other->nodes[o]), node_port(other->nodes[o]) + 10000, text);
+        file_write(path, text, strlen(text));
+    }
+    for (int i = 0; i < 2; i++)
+        node_restart(own->nodes[i]);
+    expect_found(cluster_first_port(own), "two-clusters", "problem", "two different clusters");
+    cr_expect_eq(slotctl("-p %d --yes fix", cluster_first_port(own)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("run CLUSTER FORGET"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_keys(other), 0);
+}
+
 /* Redis 7.2 and later forget a node a second time if it rejoins within a minute. */
 Test(console_fix, a_former_target_with_keys_is_not_lost_from_sight, CASE_TEST)
 {
