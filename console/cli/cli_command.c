@@ -273,10 +273,32 @@ static bool cli_has_no_dangerous_claim(void *context)
     return !claimed_twice || !accepted;
 }
 
+/* The replies of a poll disagree if a failover has taken place between them. */
+static bool cli_agrees_on_roles(void *context)
+{
+    const struct model *model = context;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!finding_has_figures(node))
+            continue;
+        for (int from = 0; from < (int)model->node_count; from++) {
+            const struct model_view_line *line = model_find_line(model, from, i);
+            if (model->nodes[from]->contact == MODEL_ANSWERED && line != NULL &&
+                ((line->node->flags & NODE_REPLICA) != 0) != node->figures.replica)
+                return false;
+        }
+    }
+    return true;
+}
+
 struct model *cli_model_for_moves(struct cli *cli)
 {
-    enum { CLAIM_MS = 5000 };
+    enum { CLAIM_MS = 5000, ROLES_MS = 2000 };
     struct model *model = cli_model_with_losses(cli);
+    if (model != NULL && !cli_agrees_on_roles(model)) {
+        client_run_until(cli->client, cli_agrees_on_roles, model, ROLES_MS);
+        model = cli_model(cli);
+    }
     if (model == NULL || cli_has_no_dangerous_claim(model))
         return model;
     client_run_until(cli->client, cli_has_no_dangerous_claim, model, CLAIM_MS);

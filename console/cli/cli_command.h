@@ -131,7 +131,8 @@ struct model *cli_model_with_forgotten(struct cli *cli);
 struct model *cli_model_with_losses(struct cli *cli);
 /* The same, for a command that moves slots. A primary that returns after a failover claims its old
  * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)
- * deletes the keys it has just received. So this waits a few seconds for such claims to end. */
+ * deletes the keys it has just received. So this waits a few seconds for such claims to end, and
+ * for the nodes to agree on their roles. */
 struct model *cli_model_for_moves(struct cli *cli);
 /* The same model, without polling. */
 struct model *cli_model_unasked(struct cli *cli);
