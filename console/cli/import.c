@@ -264,6 +264,7 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
                 import, "slots are being moved in the source cluster: some keys may be missing");
             break;
         }
+        import->may_repeat = !had_keys;
         cli_print(
             import->cli, "slots have moved in the source cluster: looking for missing keys\n");
     }
@@ -474,7 +475,12 @@ static int import_copy_all(void *context)
     cli_set(cli, "existing", json_integer(total.existing.count));
     cli_print(cli, "%s copied (%s)", format_keys(&count, total.written),
         format_bytes(&size, total.bytes));
-    if (total.existing.count > 0)
+    if (total.existing.count > 0 && import->may_repeat)
+        cli_print(cli,
+            "; %s were skipped because they had already been copied from another node, or written "
+            "by clients",
+            format_count(&count, total.existing.count));
+    else if (total.existing.count > 0)
         cli_print(cli,
             "; %s already existed and were skipped, even if their values differ (%s): %s",
             format_count(&count, total.existing.count), total.existing.names,

@@ -49,6 +49,7 @@ struct import {
     bool was_restarted;      /* a source, since an earlier import that is unfinished */
     struct cli reader;       /* its client is that of the source, for redirects */
     bool moving;             /* keys have left the node that listed them */
+    bool may_repeat;         /* the cluster was empty, but moved keys may have been read twice */
     unsigned elsewhere;      /* how many keys another node had */
     int64_t strays;          /* keys that a scan has listed, but that their slot's owner lacks */
     bool has_hidden;         /* the source has had keys that SCAN doesn't list */

@@ -358,6 +358,20 @@ static void step_crossing_write_found(
         source ? "to" : "from", step_node_name(operation, node), sign, BYTES_SHOWN(who, 100));
 }
 
+/* redis-cli sends CLUSTER SETSLOT to all primaries, so only an open slot shows what it moves. */
+static void step_crossing_write_tool(
+    struct operation *operation, int node, const struct other *tool)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    if (crossing->open[step_crossing_end_of(operation, node)])
+        step_crossing_write_found(operation, node, "connected from", tool->address);
+    else
+        snprintf(crossing->found, sizeof crossing->found,
+            "another program is moving slots (connected to %s from %.*s), and a node that exports "
+            "slots while it imports others can lose keys",
+            step_node_name(operation, node), BYTES_SHOWN(tool->address, 100));
+}
+
 /* Whether a program that isn't slotctl is at work. Between two commands it may move many keys.
  * Meanwhile the receiving node gets commands from the sending one. */
 static bool step_crossing_is_tool(const struct other *other, enum crossing_end end, bool open)
@@ -474,7 +488,7 @@ static void step_crossing_on_clients(
                 step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
         else if (crossing->found[0] == '\0' && !has_rival && !is_nameless &&
                  step_crossing_is_tool(&other, end, crossing->open[end]))
-            step_crossing_write_found(operation, node, "connected from", other.address);
+            step_crossing_write_tool(operation, node, &other);
         else
             continue;
         crossing->sure = true;

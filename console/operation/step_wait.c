@@ -112,8 +112,11 @@ static void step_wait_look_at_old_primary(
 static void step_wait_miss(struct operation *operation, int node, int missing)
 {
     char why[180];
-    snprintf(why, sizeof why, "doesn't know %.60s; can they reach each other's cluster bus ports?",
-        step_node_name(operation, missing));
+    snprintf(why, sizeof why,
+        "doesn't know %.60s; %scan they reach each other's cluster bus ports?",
+        step_node_name(operation, missing),
+        operation->plan.kind == PLAN_REPAIR ? "has a minute passed since any CLUSTER FORGET, and "
+                                            : "");
     step_wait_disagree(operation, node, why);
     operation->wait_nodes[node].missing = missing;
 }
