@@ -599,7 +599,7 @@ static void findings_find_shared_hosts(
     bool other_hosts = false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        bool known = !model_node_is_lost(node) && model_node_is_ip(model_node_host(node));
+        bool known = !model_node_is_lost(node) && address_is_ip(model_node_host(node));
         const char *ip = known ? model_node_host(node) : "";
         other_hosts |= first[0] != '\0' && ip[0] != '\0' && strcmp(ip, first) != 0;
         first = ip[0] != '\0' ? ip : first;

@@ -87,11 +87,6 @@ enum model_saving model_node_saving_at_restart(const struct model_node *node)
                                               : model_node_saving(node);
 }
 
-bool model_node_is_ip(const char *host)
-{
-    return strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
-}
-
 bool model_node_is_localhost(const char *host)
 {
     return strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0 ||
@@ -103,7 +98,7 @@ const char *model_node_host(const struct model_node *node)
 {
     const char *announced = node->new_ip[0] != '\0' ? node->new_ip : node->announced.ip;
     return announced[0] == '\0' ||
-                   (model_node_is_localhost(announced) && model_node_is_ip(node->address.ip))
+                   (model_node_is_localhost(announced) && address_is_ip(node->address.ip))
                ? node->address.ip
                : announced;
 }

@@ -62,7 +62,7 @@ Test(wrong_address, a_node_that_announces_another_cluster_is_not_added, CASE_TES
     cr_expect_null(strstr(node_text(theirs, "CLUSTER NODES"), node_id(ours)));
 }
 
-Test(wrong_address, restore_writes_nothing_to_another_server, CASE_TEST)
+Test(wrong_address, restore_and_import_write_nothing_to_another_server, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", config);
     struct node *standalone = node_start(""), *source = node_start("");
@@ -73,6 +73,8 @@ Test(wrong_address, restore_writes_nothing_to_another_server, CASE_TEST)
         strstr(node_text(cluster->nodes[1], "CLUSTER NODES"), node_address(standalone)) != NULL);
     expect_refused("can't be written", "-p %d --yes restore %s", node_port(cluster->nodes[1]),
         node_path(source, "dump.rdb"));
+    expect_refused("can't be written", "-p %d --yes import %s", node_port(cluster->nodes[1]),
+        node_address(source));
     node_expect(standalone, "0", "DBSIZE");
 }
 
