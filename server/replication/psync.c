@@ -240,15 +240,16 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
 }
 
 /* Whether the replica may have writes that this node lost in a restart. Append-only files and early
- * RDB files leave no second ID, so an unknown ID counts. After a change of role, writes that this
- * node lacks were given up on purpose. */
+ * RDB files leave no second ID, so an unknown ID counts, unless this node has no files, and its data
+ * would end with it. After a change of role, writes that it lacks were given up on purpose. */
 static bool psync_may_be_ahead(const struct psync *psync)
 {
     struct journal_history history = journal_history(replicas_journal());
     if (strcmp(psync->id, history.id) == 0)
         return psync->offset - 1 > journal_offset(replicas_journal());
     int64_t shared = strcmp(psync->id, history.second_id) == 0 ? history.second_offset : 1;
-    return role_generation() == 0 && psync->offset > shared;
+    bool has_files = data_set_last_read().keys > 0 || config_is(CONFIG_APPENDONLY);
+    return role_generation() == 0 && has_files && psync->offset > shared;
 }
 
 /* The connection is that of a client again, until it sends the next PSYNC. */

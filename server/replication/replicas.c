@@ -449,9 +449,10 @@ void replicas_log_lagging(void)
             continue;
         attached++;
         if (replica->state != REPLICA_ONLINE) {
-            log_write(LOG_WARNING,
-                "Lagging replica %s:%d: it has not finished its full resynchronization",
-                replica->ip, replica->port);
+            log_write(LOG_WARNING, "Lagging replica %s:%d: %s", replica->ip, replica->port,
+                replica->state == REPLICA_WAITING && replicas_may_be_ahead(replica)
+                    ? "it gets no snapshot, because it may have newer data than this node's files"
+                    : "it has not finished its full resynchronization");
             continue;
         }
         int64_t offset = gate_follower_offset(replica->follower);

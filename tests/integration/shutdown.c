@@ -280,6 +280,21 @@ Test(shutdown, sends_no_old_snapshot_to_a_replica_with_newer_data)
     stop_with_old_file(true, NULL, "dual-channel-replication-enabled yes\n");
 }
 
+Test(shutdown, sends_its_only_copy_to_a_replica_of_another_primary)
+{
+    struct node *other = node_start("repl-diskless-sync-delay 0\n");
+    struct node *primary = node_start("repl-diskless-sync-delay 600\nshutdown-timeout 600\n");
+    struct node *replica = node_start_replica(other, "");
+    wait_until(20000, node_in_sync(replica, other));
+    node_expect(other, "OK", "SET old value");
+    wait_until(20000, node_in_sync(replica, other));
+    node_write_keys(primary, 0, 10);
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_info_number(primary, "connected_slaves") > 0);
+    stop_well(primary);
+    node_expect_keys(replica, 10);
+}
+
 Test(shutdown, sends_a_delayed_snapshot_to_the_former_primary)
 {
     struct node *old = node_start("repl-diskless-sync-delay 0\n");
