@@ -79,41 +79,67 @@ static bool findings_is_elsewhere(const struct model_node *node, const struct ad
                node->at_announced != MODEL_ANNOUNCED_NO_FAULT);
 }
 
-/* A node with a new address tells the others, but only if it can still reach one of them. */
+/* Whether the node answers us, but has no link to or from any other that does. */
+static bool findings_is_isolated(const struct model *model, int index)
+{
+    int64_t age;
+    if (index == MODEL_NOBODY || !model->nodes[index]->member ||
+        model->nodes[index]->contact != MODEL_ANSWERED)
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            (model_opinion(model, i, index, &age) == MODEL_THINKS_OK ||
+                model_opinion(model, index, i, &age) == MODEL_THINKS_OK))
+            return false;
+    return true;
+}
+
+/* An address at which other nodes look for this one in vain; or NULL. */
+static const struct address *findings_find_old_address(const struct model *model, int index)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *line =
+            i != index && model->nodes[i]->contact == MODEL_ANSWERED
+                ? model_find_line(model, i, index)
+                : NULL;
+        if (line != NULL && line->node->address.port != 0 &&
+            findings_is_elsewhere(model->nodes[index], &line->node->address))
+            return &line->node->address;
+    }
+    return NULL;
+}
+
+/* A node with a new address tells the others, but only if it can still reach one of them. A replica
+ * that reaches most primaries before its own does can be elected, so the order matters. */
 static void findings_find_changed_addresses(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     const struct address *old = NULL;
     int moved = MODEL_NOBODY;
-    int64_t age;
-    for (int from = 0; from < (int)model->node_count; from++) {
-        for (int about = 0; about < (int)model->node_count; about++) {
-            if (from == about || model->nodes[from]->contact != MODEL_ANSWERED ||
-                model->nodes[about]->contact != MODEL_ANSWERED)
-                continue;
-            if (model_opinion(model, from, about, &age) == MODEL_THINKS_OK)
-                return;
-            const struct model_view_line *line = model_find_line(model, from, about);
-            if (old == NULL && line != NULL && line->node->address.port != 0 &&
-                findings_is_elsewhere(model->nodes[about], &line->node->address)) {
-                old = &line->node->address;
-                moved = about;
-            }
-        }
+    unsigned isolated = 0;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!findings_is_isolated(model, i))
+            continue;
+        isolated++;
+        if (old == NULL && (old = findings_find_old_address(model, i)) != NULL)
+            moved = i;
     }
-    if (old == NULL)
+    if (old == NULL || isolated < 2)
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "no node can reach another, and their addresses seem to have changed: for example, they "
-        "look for %s at %s:%u",
-        finding_node_name(model, moved).text, old->ip, old->port);
-    finding_advise(finding, "run CLUSTER MEET NEW-IP PORT on each node, for each of the others. If "
-                            "the addresses haven't "
-                            "changed, check the cluster bus ports");
+        "%u nodes can't reach any other, and addresses seem to have changed: for example, %s is "
+        "still known as %s:%u",
+        isolated, finding_node_name(model, moved).text, old->ip, old->port);
+    finding_advise(finding,
+        "run CLUSTER MEET NEW-IP PORT on each primary for each other primary. Only when all "
+        "primaries are connected, do the same between them and the replicas; otherwise an outdated "
+        "replica can be elected. If the addresses haven't changed, check the cluster bus ports");
     recovery_backup_advise_first(finding, model, MODEL_NOBODY);
     for (size_t i = 0; i < findings->total; i++) {
         struct finding *other = findings->items[i];
-        if (other != finding && other->cause == NULL && other->row->place == FINDING_IN_GOSSIP)
+        if (other->cause == NULL && other->row->place == FINDING_IN_GOSSIP &&
+            node_id_is_set(&other->node) &&
+            findings_is_isolated(model, model_find_id(model, &other->node)))
             other->cause = finding;
     }
 }

@@ -1,6 +1,7 @@
 /* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
  * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false}; a
- * removed one has only "day". If the list can't be saved, forgotten nodes are found only if the
+ * removed one has only "day". If it last answered as a seed, "seed" is that address, so that a
+ * suggested command with a single -h also finds it. If the list can't be saved, forgotten nodes are found only if the
  * user names them. */
 #include "console/operation/members.h"
 
@@ -69,6 +70,21 @@ static bool members_is_forgotten(const struct model *model, const struct model_n
     return any;
 }
 
+/* Whether the node may be running at an address that no other node knows. One that hangs has accepted
+ * the connection, and one that only this host can't reach needs --map. */
+static bool members_is_unreachable(const struct model *model, int index)
+{
+    int64_t age;
+    if (index == MODEL_NOBODY || (model->nodes[index]->contact < MODEL_NO_CONNECTION &&
+                                     model->nodes[index]->address.port != 0))
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            model_opinion(model, i, index, &age) == MODEL_THINKS_OK)
+            return false;
+    return true;
+}
+
 /* A former target keeps its mark until it has slots or no keys: Redis 7.2 and later forget a node
  * again if it rejoins within a minute. Returns whether the entry has changed. */
 static bool members_add(json_t *entry, const struct model *model, const struct model_node *node)
@@ -87,6 +103,10 @@ static bool members_add(json_t *entry, const struct model *model, const struct m
     address_format(address, &node->address);
     json_t *member = json_pack(
         "{s:s,s:I,s:b}", "address", address, "day", members_today(), "importing", importing);
+    if (node->seed && node->contact == MODEL_ANSWERED)
+        json_object_set_new(member, "seed", json_string(address));
+    else if (node->contact != MODEL_ANSWERED)
+        json_object_set(member, "seed", json_object_get(before, "seed"));
     bool changed = !json_equal(before, member);
     return json_object_set_new(entry, node->id.text, member) == 0 && changed;
 }
@@ -202,7 +222,7 @@ enum members_answer { MEMBERS_SILENT, MEMBERS_GONE, MEMBERS_MISSED };
 
 struct members_question {
     struct members_search *search;
-    struct node_id id;        /* empty: the address is one of the model's given seeds */
+    struct node_id id;        /* empty: any unreachable node may answer at this address */
     struct client_node *node; /* owned */
     bool was_importing;
     enum members_answer answer;
@@ -213,13 +233,6 @@ struct members_search {
     size_t count, answered;
     struct members_question questions[];
 };
-
-/* A node that hangs has accepted the connection, so its address is right. */
-static bool members_is_unreachable(const struct model *model, int index)
-{
-    return index != MODEL_NOBODY && (model->nodes[index]->contact >= MODEL_NO_CONNECTION ||
-                                        model->nodes[index]->address.port == 0);
-}
 
 static void members_on_answer(void *context, struct client_answer *answer)
 {
@@ -252,17 +265,33 @@ static struct members_question *members_ask(
     return question;
 }
 
+static void members_ask_seed(struct members_search *search, const struct address *address)
+{
+    for (size_t i = 0; i < search->count; i++)
+        if (address_equal(client_node_address(search->questions[i].node), address))
+            return;
+    if (model_find_address(search->model, address) == MODEL_NOBODY)
+        members_ask(search, address);
+}
+
 /* A node that seems to be down may be running at a new address. */
-static void members_ask_given_seeds(struct members_search *search)
+static void members_ask_seeds(struct members_search *search, const json_t *entry)
 {
     const struct model *model = search->model;
-    const struct seeds *seeds = &model->given_seeds;
     bool is_needed = false;
-    for (int i = 0; i < (int)model->node_count; i++)
-        is_needed |= members_is_unreachable(model, i);
-    for (size_t i = 1; is_needed && i < seeds->count; i++)
-        if (model_find_address(model, &seeds->nodes[i]) == MODEL_NOBODY)
-            members_ask(search, &seeds->nodes[i]);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const json_t *member = json_object_get(entry, model->nodes[i]->id.text);
+        const char *text = json_string_value(json_object_get(member, "seed"));
+        struct address address;
+        struct error error;
+        if (!members_is_unreachable(model, i))
+            continue;
+        is_needed = true;
+        if (text != NULL && address_parse(bytes_of(text), &address, &error))
+            members_ask_seed(search, &address);
+    }
+    for (size_t i = 1; is_needed && i < model->given_seeds.count; i++)
+        members_ask_seed(search, &model->given_seeds.nodes[i]);
 }
 
 struct members_search *members_search_start(struct model *model)
@@ -287,7 +316,7 @@ struct members_search *members_search_start(struct model *model)
         question->id = id;
         question->was_importing = json_is_true(json_object_get(value, "importing"));
     }
-    members_ask_given_seeds(search);
+    members_ask_seeds(search, entry);
     json_decref(all);
     return search;
 }

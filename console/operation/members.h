@@ -21,7 +21,7 @@ void members_mark_importing(const struct node_id *id, bool importing);
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
  * that have slots without another owner, or were last seen importing slots, become seeds
- * of the model. So do those of its given seeds at which an unreachable node answers. Returns whether there are any. */
+ * of the model. So do given or former seeds at which an unreachable node answers. Returns whether there are any. */
 bool members_find_forgotten(struct model *model);
 
 /* The same for code that runs inside the loop. The model must outlive the search. */

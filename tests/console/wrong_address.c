@@ -147,6 +147,9 @@ static void a_primary_with_a_new_address_is_not_replaced(void)
     cr_expect(wait_for(30000, slotctl_finds(both, "addresses-changed", "problem", "127.0.0.2")),
         "%s", slotctl_output);
     cr_expect_not(slotctl_printed("slots-not-served"), "%s", slotctl_output);
+    cr_expect(slotctl_finds(scratch_printf("-h 127.0.0.3:%d", node_port(replica)),
+                  "addresses-changed", "problem", ""),
+        "the other address is remembered: %s", slotctl_output);
 
     node_expect(primary, "OK", "CLUSTER MEET 127.0.0.3 %d", node_port(replica));
     node_expect(replica, "OK", "CLUSTER MEET 127.0.0.3 %d", node_port(primary));
