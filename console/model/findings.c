@@ -74,7 +74,9 @@ static void findings_find_two_clusters(
     else if (strangers.is_one_way)
         finding_advise(finding,
             "the cluster of %s knows nodes of the other one, so don't run CLUSTER MEET. To "
-            "separate them, run CLUSTER FORGET for these nodes on all nodes of that cluster",
+            "separate them, run CLUSTER FORGET for these nodes on all nodes of that cluster. If "
+            "they once were "
+            "one cluster, you can then copy its keys with slotctl import",
             finding_node_name(model, strangers.link).text);
     else
         finding_advise(finding,

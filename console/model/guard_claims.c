@@ -47,26 +47,33 @@ static bool guard_has_succeeded(const struct model_node *node, const struct mode
            (strcmp(id, former->figures.replid) == 0 || strcmp(id, former->figures.replid2) == 0);
 }
 
-/* Whether the nodes that `one` knows claim all slots, and so do several nodes that are unknown to
- * them. These may well know the first ones, after a handshake that wasn't returned. Former
- * primaries that were forgotten after a failover aren't a cluster of their own. */
+static bool guard_is_known_around(const struct model *model, int viewer, int about)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (guard_knows(model, viewer, i) && guard_knows(model, i, about))
+            return true;
+    return false;
+}
+
+/* Whether several primaries that are unknown in the cluster of `one` claim its slots. They may well
+ * know that cluster, after a handshake that wasn't returned. Former primaries that were forgotten
+ * after a failover aren't a cluster of their own. */
 static bool guard_ignores_cluster(const struct model *model, int one, int other)
 {
     bool are_several = false;
-    if (model->disputed < SLOT_COUNT || !model_node_responds(model->nodes[one]) ||
-        guard_is_alone(model, one))
+    if (!model_node_responds(model->nodes[one]) || guard_is_alone(model, one) ||
+        guard_is_known_around(model, one, other))
         return false;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (guard_knows(model, one, i) && guard_knows(model, i, other))
-            return false;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = model->slots[s].owner, second = model->slots[s].second_owner;
         if (second == MODEL_NOBODY ||
-            guard_knows(model, one, owner) == guard_knows(model, one, second) ||
-            guard_has_succeeded(model->nodes[owner], model->nodes[second]) ||
+            guard_knows(model, one, owner) == guard_knows(model, one, second))
+            continue;
+        if (guard_has_succeeded(model->nodes[owner], model->nodes[second]) ||
             guard_has_succeeded(model->nodes[second], model->nodes[owner]))
             return false;
-        are_several |= owner != other && second != other;
+        int outsider = guard_knows(model, one, owner) ? second : owner;
+        are_several |= outsider != other && guard_knows(model, outsider, other);
     }
     return are_several;
 }

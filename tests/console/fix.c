@@ -738,6 +738,10 @@ Test(console_fix, a_cluster_that_knows_another_is_not_merged_with_it, CASE_TEST)
 {
     struct cluster *own = cluster_start(2, 0, "%s", ""), *other = cluster_start(2, 0, "%s", "");
     cluster_fill(own, "k", 100);
+    for (int i = 0; i < 2; i++) { /* so that not all slots are disputed */
+        node_expect(other->nodes[i], "OK", "CONFIG SET cluster-require-full-coverage no");
+        node_expect(other->nodes[i], "OK", "CLUSTER DELSLOTS 0");
+    }
     for (int i = 0; i < 2; i++) {
         struct node *node = own->nodes[i];
         node_expect(node, "OK", "SAVE");
