@@ -2,6 +2,7 @@
  * lost_keys_compare.c does the same with what earlier runs have seen. */
 #include "console/model/lost_keys.h"
 
+#include "common/heartbeat.h"
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/format.h"
@@ -64,16 +65,40 @@ struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, 
         .node = *primary };
 }
 
-/* Whether the new primary has followed the old one beyond its last answer, so that it has also
- * applied the clients' deletions, and has skipped no writes. */
+/* Whether the new process has the old one's writes beyond its last answer, from its stream or its
+ * files, so that it has also applied the clients' deletions, and has skipped no writes. */
 static bool lost_keys_has_followed(
     const struct model_shard_keys *had, const struct model_node *primary)
 {
-    return !node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 &&
-           !model_node_has_skipped_writes(primary) &&
-           !node_id_equal(&had->incomplete, &primary->id) &&
-           lost_keys_shared_offset(&had->seen, primary) >= had->seen.offset &&
-           primary->figures.offset > had->seen.offset;
+    const struct model_figures *figures = &primary->figures;
+    int64_t shared = lost_keys_shared_offset(&had->seen, primary);
+    if (had->missing_since != 0 || model_node_has_skipped_writes(primary) ||
+        node_id_equal(&had->incomplete, &primary->id))
+        return false;
+    if (!node_id_equal(&had->primary, &primary->id))
+        return shared >= had->seen.offset && figures->offset > had->seen.offset;
+    if (had->seen.replid[0] != '\0' && strcmp(figures->loaded_replid, had->seen.replid) == 0)
+        shared = figures->loaded_offset;
+    return shared > had->seen.offset && !heartbeat_may_explain(shared - had->seen.offset);
+}
+
+/* A replica shows what clients have deleted between the last answer of its primary and its end. */
+static void lost_keys_follow_deletions(
+    const struct model *model, const struct model_shard *shard, struct model_shard_keys *had)
+{
+    for (unsigned m = 0; had->missing_since == 0 && m < shard->member_count; m++) {
+        const struct model_node *member = model->nodes[shard->members[m]];
+        const struct model_figures *its = &member->figures;
+        int64_t later = its->offset - had->seen.offset;
+        if (finding_has_figures(member) && its->replica && !its->loading && !its->syncing &&
+            later > 0 && strcmp(its->replid, had->seen.replid) == 0 &&
+            !heartbeat_may_explain(later) && its->keys < had->seen.keys && its->evicted <= 0 &&
+            !model_node_has_skipped_writes(member) &&
+            !node_id_equal(&had->incomplete, &member->id)) {
+            had->seen.keys = its->keys;
+            had->seen.expires = its->expires;
+        }
+    }
 }
 
 /* How many of the keys that were seen a new process has counted as expired, at most. Its counters
@@ -120,8 +145,14 @@ static bool lost_keys_find_loss(const struct model *model, const struct model_sh
     if (lost_keys_has_followed(had, primary))
         return false;
     had->missing = 0;
-    if (!certain && seen->keys - lost_keys_count_plausible(had, primary) - kept <= few)
-        return restarted && lost_keys_find_rollback(model, shard->primary, seen, wall, &had->loss);
+    if (!certain && seen->keys - lost_keys_count_plausible(had, primary) - kept <= few) {
+        if (restarted)
+            return lost_keys_find_rollback(model, shard->primary, seen, wall, &had->loss);
+        if (!lost_keys_has_missed_many(seen, primary))
+            return false;
+        had->loss = lost_keys_describe_missed(model, shard->primary, seen, wall);
+        return true;
+    }
     had->loss = lost_keys_event(&primary->id, wall, certain);
     had->missing = seen->keys - kept;
     return true;
@@ -134,12 +165,22 @@ static struct polled_slots lost_keys_poll_slots(
         model->nodes[shard->primary]->view.move_count > 0 };
 }
 
+/* Whether the primary has restarted from files that may be newer than its last answer. */
+static bool lost_keys_may_have_loaded_deletions(
+    const struct model_shard_keys *had, const struct model_node *primary)
+{
+    return node_id_equal(&had->primary, &primary->id) && !recovery_saves_nothing(primary) &&
+           (primary->figures.aof > MODEL_AOF_OFF || primary->figures.loaded_keys > 0) &&
+           lost_keys_count_rolled_back(&had->seen, primary) == 0;
+}
+
 /* If slots were leaving the shard, the missing keys may have moved with them. The loss is then only
  * a warning, unless the shard has lost all its keys and kept at least half of its slots. */
 struct model_event lost_keys_describe_pending(
     const struct model *model, const struct model_shard *shard)
 {
     const struct model_shard_keys *had = &model->shard_keys[shard->number];
+    const struct model_node *primary = model->nodes[shard->primary];
     struct model_event loss = had->loss;
     struct polled_slots then = had->slots[1], now = lost_keys_poll_slots(model, shard);
     struct format lost, all;
@@ -148,6 +189,8 @@ struct model_event lost_keys_describe_pending(
     memcpy(loss.run_id, had->first_lacking_run_id, sizeof loss.run_id);
     const char *doubt =
         loss.severity == MODEL_BAD ? "" : ", unless they had expired or been deleted";
+    if (loss.severity == MODEL_BAD && lost_keys_may_have_loaded_deletions(had, primary))
+        doubt = ", unless clients had just deleted them";
     if (had->missing > 0 && (now.count < then.count || now.are_open || then.are_open)) {
         doubt = ", unless they had just moved to other shards";
         if (had->missing < had->seen.keys || 2 * now.count < then.count)
@@ -157,9 +200,8 @@ struct model_event lost_keys_describe_pending(
         text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s",
             shard->letter, format_count(&lost, had->missing), format_keys(&all, had->seen.keys),
             doubt, finding_node_name(model, shard->primary).text,
-            node_id_equal(&had->primary, &model->nodes[shard->primary]->id)
-                ? "was restarted without them"
-                : "took over without them");
+            node_id_equal(&had->primary, &primary->id) ? "was restarted without them"
+                                                       : "took over without them");
     return loss;
 }
 
@@ -172,10 +214,11 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
         const struct model_shard *shard = &model->shards[i];
         const struct model_node *primary =
             shard->primary != MODEL_NOBODY ? model->nodes[shard->primary] : NULL;
+        struct model_shard_keys *had = lost_keys_of(model, shard->number);
+        lost_keys_follow_deletions(model, shard, had);
         if (primary == NULL || primary->contact != MODEL_ANSWERED || primary->figures_at == 0 ||
             primary->figures.loading || primary->figures.replica || primary->run_id[0] == '\0')
             continue;
-        struct model_shard_keys *had = lost_keys_of(model, shard->number);
         struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
         if (strcmp(had->lacking_run_id, primary->run_id) != 0) {

@@ -5,7 +5,6 @@
  * received them, either from a loaded file or in its replication history. */
 #include "console/model/lost_keys.h"
 
-#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -155,21 +154,6 @@ static int64_t lost_keys_count_missing(
 {
     int64_t permanent = (seen->keys - seen->expires) - (node->figures.keys - node->figures.expires);
     return MAX(recovery_count_unexpired(seen, ms) - left, MIN(permanent, seen->keys - left));
-}
-
-/* How many bytes of its predecessor's stream a successor has missed; 0: unknown, or only PINGs. One
- * that was promoted straight from its append-only file reports the old ID only for that file. */
-static int64_t lost_keys_count_missed(
-    const struct model_last_seen *seen, const struct model_node *node)
-{
-    const struct model_figures *own = &node->figures;
-    int64_t shared = lost_keys_shared_offset(seen, node);
-    if (seen->replid[0] != '\0' && strcmp(own->loaded_replid, seen->replid) == 0 &&
-        own->second_offset == own->loaded_offset + 1)
-        shared = own->loaded_offset;
-    return shared < 0 || shared > seen->offset || heartbeat_may_explain(seen->offset - shared)
-               ? 0
-               : seen->offset - shared;
 }
 
 /* Whether a former replica has restarted from files that may have lacked many of the keys, hasn't
@@ -366,6 +350,7 @@ static struct lost_keys_fate lost_keys_decide_set(const struct model *model,
                            (seen == &node->last_seen || lost_keys_was_last_copy(seen, node) ||
                                (node->figures.uptime - 1) * 1000 <= lost_keys_age(model, seen)) &&
                            lost_keys_count_rolled_back(seen, node) > 0;
+    has_rolled_back |= lost_keys_has_missed_many(seen, node);
     if (lost_keys_is_displaced(sets, set, node))
         fate.lost = lost_keys_count_unexpired(model, seen) > 0 ? seen->keys : 0;
     else if (lost_keys_are_missing(model, seen, node))
@@ -669,8 +654,10 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     for (unsigned i = 0; i < known_count; i++)
         if (lost_keys_is_covered(&fate, &known[i]) && lost_keys_is_about(model, &known[i], node))
             return LOST_KEYS_NONE;
-    if (fate.lost == 0 &&
-        !lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)) {
+    if (fate.lost == 0 && lost_keys_has_missed_many(fate.seen, node)) {
+        *loss = lost_keys_describe_missed(model, index, fate.seen, model->merged_wall);
+    } else if (fate.lost == 0 &&
+               !lost_keys_find_rollback(model, index, fate.seen, model->merged_wall, loss)) {
         *loss = lost_keys_event(&node->id, model->merged_wall, false);
         text_print(loss->text, sizeof loss->text,
             "shard %s may have lost writes: they were last seen only on a replica, and nothing "

@@ -1,10 +1,12 @@
 #include "console/model/lost_keys_evidence.h"
 
+#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/lost_keys.h"
 #include "console/model/recovery.h"
 #include <string.h>
+#include <sys/param.h>
 
 bool lost_keys_was_last_copy(const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -57,6 +59,41 @@ int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct
     return seen->offset > 0 && branch.offset > 0 && strcmp(branch.replid, seen->replid) == 0
                ? branch.offset - 1
                : -1;
+}
+
+/* A node that was promoted straight from its append-only file reports the old ID only for that
+ * file. */
+int64_t lost_keys_count_missed(const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    int64_t shared = lost_keys_shared_offset(seen, node);
+    if (seen->replid[0] != '\0' && strcmp(own->loaded_replid, seen->replid) == 0 &&
+        own->second_offset == own->loaded_offset + 1)
+        shared = own->loaded_offset;
+    return shared < 0 || shared > seen->offset || heartbeat_may_explain(seen->offset - shared)
+               ? 0
+               : seen->offset - shared;
+}
+
+bool lost_keys_has_missed_many(const struct model_last_seen *seen, const struct model_node *node)
+{
+    return !seen->is_replica && strcmp(seen->run_id, node->run_id) != 0 &&
+           seen != &node->last_seen &&
+           lost_keys_count_missed(seen, node) > MODEL_KEY_BYTES * MAX(FEW, seen->keys / FEW_OF);
+}
+
+/* The writes may have been harmless, such as the deletion of expired keys. */
+struct model_event lost_keys_describe_missed(
+    const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall)
+{
+    const struct model_node *node = model->nodes[primary];
+    struct model_event loss = lost_keys_event(&node->id, wall, false);
+    struct format size;
+    text_print(loss.text, sizeof loss.text,
+        "shard %s may have lost keys or newer values: %s took over without at least %s of writes",
+        model->shards[node->shard].letter, finding_node_name(model, primary).text,
+        format_bytes(&size, lost_keys_count_missed(seen, node)));
+    return loss;
 }
 
 /* Whether the primary that was seen has restarted, and is in sync with this successor although it

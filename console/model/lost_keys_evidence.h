@@ -21,6 +21,12 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss);
 /* The offset up to which the node has the replication history that was seen; -1: not known. */
 int64_t lost_keys_shared_offset(const struct model_last_seen *seen, const struct model_node *node);
+/* How many bytes of its predecessor's stream a successor has missed; 0: unknown, or only PINGs. */
+int64_t lost_keys_count_missed(const struct model_last_seen *seen, const struct model_node *node);
+/* Whether those could have changed more than a few keys. Key counts needn't show that. */
+bool lost_keys_has_missed_many(const struct model_last_seen *seen, const struct model_node *node);
+struct model_event lost_keys_describe_missed(
+    const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall);
 /* Whether a primary of the node's shard is known to have restarted empty after the sighting, so
  * that all its keys are newer, even if failovers or further restarts have followed. */
 bool lost_keys_has_started_over(

@@ -101,6 +101,61 @@ Test(console_lost_keys, a_shard_that_came_back_empty_stays_a_problem)
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
 }
 
+static const char at_1000[] =
+    "run_id:a\r\nmaster_replid:old\r\nmaster_repl_offset:1000\r\ndb0:keys=5461,expires=0\r\n";
+
+static void expect_no_loss_after(const char *info)
+{
+    fake_cluster_say(model, 7001, info);
+    merge_at(42000);
+    merge_at(48000);
+    cr_expect_null(fake_cluster_finding(model, "keys-lost"));
+}
+
+Test(console_lost_keys, keys_deleted_just_before_a_restart_are_not_lost)
+{
+    fake_cluster_say(model, 7001, at_1000);
+    merge_at(40000);
+    expect_no_loss_after("run_id:b\r\nmaster_replid:new\r\nmaster_replid2:old\r\n"
+                         "second_repl_offset:9001\r\ndb0:keys=4000,expires=0\r\n");
+}
+
+Test(console_lost_keys, a_replica_shows_the_last_deletions_before_a_restart)
+{
+    fake_cluster_say(model, 7001, at_1000);
+    merge_at(40000);
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_replid:old\r\nmaster_repl_offset:9000\r\n"
+        "slave_repl_offset:9000\r\ndb0:keys=4000,expires=0\r\n");
+    expect_no_loss_after("run_id:b\r\nmaster_replid:new\r\ndb0:keys=4000,expires=0\r\n");
+}
+
+Test(console_lost_keys, a_successor_with_as_many_keys_may_have_missed_writes)
+{
+    static const struct {
+        int second_offset;
+        bool is_lost;
+    } cases[] = { { 50001, false }, { 49901, false }, { 20001, true } };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        teardown();
+        setup();
+        fake_cluster_say(model, 7001,
+            "run_id:a\r\nmaster_replid:old\r\nmaster_repl_offset:50000\r\n"
+            "db0:keys=5461,expires=0\r\n");
+        merge_at(40000);
+        int shard = model->nodes[fake_cluster_find(model, 7001)]->shard;
+        model->shards[shard].primary = fake_cluster_find(model, 7005);
+        fake_cluster_say(model, 7005,
+            scratch_printf("run_id:b\r\nmaster_repl_offset:%d\r\nmaster_replid2:old\r\n"
+                           "second_repl_offset:%d\r\ndb0:keys=5461,expires=0\r\n",
+                cases[i].second_offset - 1, cases[i].second_offset));
+        merge_at(41000);
+        merge_at(47000);
+        cr_expect_eq(
+            fake_cluster_finding(model, "keys-lost") != NULL, cases[i].is_lost, "case %zu", i);
+    }
+}
+
 Test(console_lost_keys, keys_written_between_two_quick_restarts_are_counted)
 {
     static const char *const states[] = { "a\r\ndb0:keys=1200", "b\r\ndb0:keys=1000",
