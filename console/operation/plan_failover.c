@@ -335,7 +335,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         if (advice.text[0] != '\0')
             plan_note(plan, "%s", advice.text);
         else if (!model_node_is_lost(model->nodes[primary]) && !is_replaced &&
-                 !recovery_risks_sync(model, replica) &&
+                 model->nodes[replica]->figures.link_up && !recovery_risks_sync(model, replica) &&
                  !recovery_has_orphaned_keys(model, replica) && risk.text[0] == '\0' &&
                  !model_node_has_disk_error(model->nodes[replica]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",

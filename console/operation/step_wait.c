@@ -106,7 +106,8 @@ static void step_wait_look_at_old_primary(
     const struct model_view_line *line =
         model_view_find(view, &operation->plan.nodes[step->peer].id, 0);
     operation->old_still_primary |=
-        line != NULL && (line->node->flags & (NODE_REPLICA | NODE_PFAIL | NODE_FAIL)) == 0;
+        line != NULL &&
+        (line->node->flags & (NODE_REPLICA | NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS)) == 0;
 }
 
 static void step_wait_miss(struct operation *operation, int node, int missing)
