@@ -648,6 +648,19 @@ Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_r
     }
 }
 
+Test(console_lost_keys, a_flush_that_was_seen_only_on_a_replica_is_no_loss)
+{
+    struct model_event loss;
+    struct model_node *primary = come_back("run_id:b\r\nrdb_last_load_keys_loaded:0"),
+                      *replica = model->nodes[fake_cluster_find(model, 7005)];
+    replica->last_seen = (struct model_last_seen){ .offset = primary->last_seen.offset };
+    strcpy(replica->last_seen.replid, primary->last_seen.replid);
+    strcpy(replica->last_seen.run_id, replica->run_id);
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
+    replica->last_seen.offset += 18;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
+}
+
 Test(console_lost_keys, a_replica_does_not_hide_the_ttl_or_the_unsaved_writes_of_its_primary)
 {
     fake_cluster_say(model, 7001,
