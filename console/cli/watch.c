@@ -65,7 +65,7 @@ static void watch_on_change(void *context)
 {
     struct watching *watching = context;
     if (watching->model->log.total != watching->printed ||
-        client_now() - watching->remembered_at >= last_seen_interval(watching->model)) {
+        client_now() - watching->remembered_at >= LAST_SEEN_UPDATE_MS) {
         watching->remembered_at = client_now();
         last_seen_update(watching->model, true);
     }

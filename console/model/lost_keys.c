@@ -65,6 +65,16 @@ struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, 
         .node = *primary };
 }
 
+/* Whether the stream from the last answer up to this offset can have left so few keys, either by
+ * deleting the others, or by a flush and new writes. */
+static bool lost_keys_may_have_deleted(
+    const struct model_shard_keys *had, int64_t offset, const struct model_figures *figures)
+{
+    int64_t bytes = offset - had->seen.offset;
+    return bytes > 0 && !heartbeat_may_explain(bytes) && figures->evicted <= 0 &&
+           bytes >= MODEL_KEY_BYTES * MIN(had->seen.keys - figures->keys, figures->keys);
+}
+
 /* Whether the new process has the old one's writes beyond its last answer, from its stream or its
  * files, so that it has also applied the clients' deletions, and has skipped no writes. */
 static bool lost_keys_has_followed(
@@ -79,20 +89,20 @@ static bool lost_keys_has_followed(
         return shared >= had->seen.offset && figures->offset > had->seen.offset;
     if (had->seen.replid[0] != '\0' && strcmp(figures->loaded_replid, had->seen.replid) == 0)
         shared = figures->loaded_offset;
-    return shared > had->seen.offset && !heartbeat_may_explain(shared - had->seen.offset);
+    return lost_keys_may_have_deleted(had, shared, figures);
 }
 
-/* A replica shows what clients have deleted between the last answer of its primary and its end. */
+/* A replica shows what clients have deleted between the last answer of its primary and its end.
+ * An empty one proves nothing: it may have begun a full sync. */
 static void lost_keys_follow_deletions(
     const struct model *model, const struct model_shard *shard, struct model_shard_keys *had)
 {
     for (unsigned m = 0; had->missing_since == 0 && m < shard->member_count; m++) {
         const struct model_node *member = model->nodes[shard->members[m]];
         const struct model_figures *its = &member->figures;
-        int64_t later = its->offset - had->seen.offset;
         if (finding_has_figures(member) && its->replica && !its->loading && !its->syncing &&
-            later > 0 && strcmp(its->replid, had->seen.replid) == 0 &&
-            !heartbeat_may_explain(later) && its->keys < had->seen.keys && its->evicted <= 0 &&
+            strcmp(its->replid, had->seen.replid) == 0 && its->keys > 0 &&
+            its->keys < had->seen.keys && lost_keys_may_have_deleted(had, its->offset, its) &&
             !model_node_has_skipped_writes(member) &&
             !node_id_equal(&had->incomplete, &member->id)) {
             had->seen.keys = its->keys;
@@ -170,6 +180,7 @@ static bool lost_keys_may_have_loaded_deletions(
     const struct model_shard_keys *had, const struct model_node *primary)
 {
     return node_id_equal(&had->primary, &primary->id) && !recovery_saves_nothing(primary) &&
+           primary->figures.evicted <= 0 &&
            (primary->figures.aof > MODEL_AOF_OFF || primary->figures.loaded_keys > 0) &&
            lost_keys_count_rolled_back(&had->seen, primary) == 0;
 }

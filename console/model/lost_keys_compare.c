@@ -5,7 +5,6 @@
  * received them, either from a loaded file or in its replication history. */
 #include "console/model/lost_keys.h"
 
-#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -57,29 +56,10 @@ static bool lost_keys_has_loaded(
     return 2 * figures->loaded_keys >= lost_keys_count_unexpired(model, seen);
 }
 
-/* Whether a replica was seen further on in the same history, and with no more keys than the primary
- * has now. */
-static bool lost_keys_were_seen_deleted(
-    const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
-{
-    for (size_t i = 0; seen->replid[0] != '\0' && i < model->node_count; i++) {
-        const struct model_node *replica = model->nodes[i];
-        const struct model_last_seen *later = &replica->last_seen;
-        if (replica != node && strcmp(later->replid, seen->replid) == 0 &&
-            later->offset > seen->offset && !heartbeat_may_explain(later->offset - seen->offset) &&
-            later->keys <= lost_keys_count_left(model, seen, node) && later->evicted <= 0 &&
-            strcmp(later->run_id, replica->run_id) == 0 && !model_node_has_skipped_writes(replica))
-            return true;
-    }
-    return false;
-}
-
 /* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */
 static bool lost_keys_has_received(
     const struct model *model, const struct model_last_seen *seen, const struct model_node *node)
 {
-    if (lost_keys_were_seen_deleted(model, seen, node))
-        return true;
     if ((!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
         lost_keys_has_started_over(model, seen, node))
         return false;

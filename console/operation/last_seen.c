@@ -607,8 +607,3 @@ bool last_seen_check_readable(const struct model *model, struct error *error)
                "%s. slotctl's state may show that keys are at risk, so correct that first",
                model->state_error.text);
 }
-
-int64_t last_seen_interval(const struct model *model)
-{
-    return model->served < SLOT_COUNT ? 1000 : 10000;
-}

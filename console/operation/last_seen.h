@@ -11,9 +11,7 @@ struct model;
 struct node_id;
 struct slot_set;
 
-/* The time between two updates by a console that keeps running, in milliseconds. During an outage,
- * replicas show the last writes of their primary only until it returns. */
-int64_t last_seen_interval(const struct model *model);
+enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that keeps running */
 
 /* Sets node->last_seen of the model's nodes, looks for keys that were lost since then, and saves
  * what the nodes have now, the model's losses and their dismissal. reports: the saved losses and

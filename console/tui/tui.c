@@ -78,7 +78,7 @@ static void tui_remember(struct tui *tui)
         shard_letters_remember(tui->live);
         members_remember(tui->live);
     }
-    if (has_news || client_now() - tui->remembered_at >= last_seen_interval(tui->live)) {
+    if (has_news || client_now() - tui->remembered_at >= LAST_SEEN_UPDATE_MS) {
         tui->remembered_at = client_now();
         last_seen_update(tui->live, true);
     }

@@ -117,7 +117,25 @@ Test(console_lost_keys, keys_deleted_just_before_a_restart_are_not_lost)
     fake_cluster_say(model, 7001, at_1000);
     merge_at(40000);
     expect_no_loss_after("run_id:b\r\nmaster_replid:new\r\nmaster_replid2:old\r\n"
-                         "second_repl_offset:9001\r\ndb0:keys=4000,expires=0\r\n");
+                         "second_repl_offset:30001\r\ndb0:keys=4000,expires=0\r\n");
+}
+
+Test(console_lost_keys, the_last_writes_before_a_restart_do_not_hide_a_loss)
+{
+    static const char *const cases[] = { "second_repl_offset:1101",
+        "second_repl_offset:30001\r\nevicted_keys:1461" };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        teardown();
+        setup();
+        fake_cluster_say(model, 7001, at_1000);
+        merge_at(40000);
+        fake_cluster_say(model, 7001,
+            scratch_printf(
+                "run_id:b\r\nmaster_replid2:old\r\n%s\r\ndb0:keys=4000,expires=0\r\n", cases[i]));
+        merge_at(42000);
+        merge_at(48000);
+        cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "%s", cases[i]);
+    }
 }
 
 Test(console_lost_keys, a_replica_shows_the_last_deletions_before_a_restart)
@@ -125,8 +143,8 @@ Test(console_lost_keys, a_replica_shows_the_last_deletions_before_a_restart)
     fake_cluster_say(model, 7001, at_1000);
     merge_at(40000);
     fake_cluster_say(model, 7005,
-        "role:slave\r\nmaster_replid:old\r\nmaster_repl_offset:9000\r\n"
-        "slave_repl_offset:9000\r\ndb0:keys=4000,expires=0\r\n");
+        "role:slave\r\nmaster_replid:old\r\nmaster_repl_offset:30000\r\n"
+        "slave_repl_offset:30000\r\ndb0:keys=4000,expires=0\r\n");
     expect_no_loss_after("run_id:b\r\nmaster_replid:new\r\ndb0:keys=4000,expires=0\r\n");
 }
 
@@ -646,19 +664,6 @@ Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_r
         come_back_unseen("run_id:a\r\nmaster_replid2:old\r\nsecond_repl_offset:101", seen_empty);
         cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a failover");
     }
-}
-
-Test(console_lost_keys, a_flush_that_was_seen_only_on_a_replica_is_no_loss)
-{
-    struct model_event loss;
-    struct model_node *primary = come_back("run_id:b\r\nrdb_last_load_keys_loaded:0"),
-                      *replica = model->nodes[fake_cluster_find(model, 7005)];
-    replica->last_seen = (struct model_last_seen){ .offset = primary->last_seen.offset };
-    strcpy(replica->last_seen.replid, primary->last_seen.replid);
-    strcpy(replica->last_seen.run_id, replica->run_id);
-    cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
-    replica->last_seen.offset += 18;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE);
 }
 
 Test(console_lost_keys, a_replica_does_not_hide_the_ttl_or_the_unsaved_writes_of_its_primary)
