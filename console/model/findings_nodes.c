@@ -238,6 +238,13 @@ static void findings_find_refusing(
                                finding_reason(node)),
                 "look at that line of its CLUSTER NODES; Valkey 9 prints such lines for Redis 8 "
                 "nodes");
+        } else if (node->contact == MODEL_COMMAND_REFUSED &&
+                   bytes_start_with(bytes_of(finding_reason(node)), BYTES("DENIED"))) {
+            struct finding *finding = finding_add(findings, row, model, i,
+                "%s is in protected mode, and rejects all clients from other hosts", name.text);
+            finding_advise(finding,
+                "connect to it on its own host, and set requirepass, or protected-mode no");
+            recovery_backup_advise_first(finding, model, i);
         } else if (node->contact == MODEL_COMMAND_REFUSED) {
             finding_advise(
                 finding_add(findings, row, model, i, "%s rejects slotctl's commands: %.150s",

@@ -179,6 +179,18 @@ Test(console_findings, a_replica_may_wait_for_its_full_sync)
 }
 
 /* Its login is refused again and again, each time after it has asked for a full sync. */
+Test(console_findings, no_other_user_is_suggested_for_protected_mode)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    model_build_trouble(model, fake_cluster_find(model, 7001), MODEL_COMMAND_REFUSED,
+        "127.0.0.1:7001: DENIED Redis is running in protected mode because no password is set",
+        1000);
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "node-refuses");
+    cr_assert_not_null(finding);
+    cr_expect_not_null(strstr(finding->advice, "set requirepass"), "%s", finding->advice);
+}
+
 Test(console_findings, a_replica_that_is_refused_gets_no_full_sync)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
