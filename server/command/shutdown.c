@@ -29,6 +29,7 @@
 #include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
 #include "server/replication/replicas.h"
+#include "server/replication/role.h"
 #include "server/request/call.h"
 #include "server/request/command_rows.h"
 #include "server/request/info.h"
@@ -206,6 +207,7 @@ static void shutdown_end_scripts(const struct shutdown *now)
  * meantime. */
 static bool shutdown_pause(struct shutdown *now)
 {
+    replicas_note_shutdown(true); /* that can only be known once writes are paused */
     bool paused = now->flags & SHUTDOWN_NOSAVE
                       ? pause_try_begin_beside_scripts(PAUSE_SHUTDOWN, true, INT64_MAX)
                       : pause_try_begin(PAUSE_SHUTDOWN, true, INT64_MAX);
@@ -402,6 +404,15 @@ static void shutdown_end_save(const struct shutdown *now)
         shutdown_stop(now);
 }
 
+/* A node that has been a replica may have received data that doesn't count as a change. */
+static bool shutdown_keeps_data(const struct shutdown *now)
+{
+    bool saves = now->flags & SHUTDOWN_SAVE ||
+                 (!(now->flags & SHUTDOWN_NOSAVE) && config_text_is_set(CONFIG_SAVE));
+    return saves || aof_is_on(persistence_aof()) ||
+           (rdb_save_figures().changes == 0 && role_generation() == 0);
+}
+
 static void shutdown_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     pthread_mutex_lock(&shutdown_mutex);
@@ -415,6 +426,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
         return;
     if (is_new)
         shutdown_retry_rewrite();
+    replicas_note_shutdown(shutdown_keeps_data(&now));
     bool in_time = !(now.flags & SHUTDOWN_NOW) && clock_monotonic_ms() < now.deadline;
     if ((in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_failing(&now))) ||
         (shutdown_is_aof_behind() && (in_time || shutdown_has_time_for_aof(&now))))

@@ -239,17 +239,16 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
         (long long)history.second_offset);
 }
 
-/* Whether the replica may have writes that this node lost in a restart. Append-only files and early
- * RDB files leave no second ID, so an unknown ID counts, unless this node has no files, and its data
- * would end with it. After a change of role, writes that it lacks were given up on purpose. */
-static bool psync_may_be_ahead(const struct psync *psync)
+/* Notes whether the replica may have writes that this node lacks, and how much they have in common.
+ * Append-only files and early RDB files leave no second ID, so an unknown ID counts. */
+static void psync_compare_histories(struct replica *replica, const struct psync *psync)
 {
     struct journal_history history = journal_history(replicas_journal());
-    if (strcmp(psync->id, history.id) == 0)
-        return psync->offset - 1 > journal_offset(replicas_journal());
-    int64_t shared = strcmp(psync->id, history.second_id) == 0 ? history.second_offset : 1;
-    bool has_files = data_set_last_read().keys > 0 || config_is(CONFIG_APPENDONLY);
-    return role_generation() == 0 && has_files && psync->offset > shared;
+    int64_t shared = strcmp(psync->id, history.id) == 0 ? journal_offset(replicas_journal())
+                     : strcmp(psync->id, history.second_id) == 0 ? history.second_offset - 1
+                                                                 : 0;
+    replica->shared_offset = shared;
+    replica->has_other_writes = psync->offset - 1 > shared;
 }
 
 /* The connection is that of a client again, until it sends the next PSYNC. */
@@ -276,7 +275,7 @@ static void psync_attach(struct session *session, const struct psync *psync)
     if (!wants_all) {
         replicas_count_event(REPLICAS_PARTIAL_REFUSED);
         psync_log_refusal(replica, psync);
-        replica->may_be_ahead = psync_may_be_ahead(psync);
+        psync_compare_histories(replica, psync);
     }
     if (replica->capabilities & REPLICA_DUAL_CHANNEL && !psync->old) {
         psync_offer_dual_channel(session, replica);

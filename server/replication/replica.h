@@ -49,8 +49,9 @@ struct replica {
     _Atomic bool is_stopped; /* see replicas_stop_sending */
 
     /* The worker writes these, and any thread may read them. */
-    _Atomic bool may_be_ahead;    /* it may have writes that this node lost in a restart */
-    _Atomic bool awaits_snapshot; /* was told to request its snapshot on another connection */
+    _Atomic bool has_other_writes; /* it may have writes that this node lacks */
+    _Atomic int64_t shared_offset; /* where its history and this node's diverge; 0: unrelated */
+    _Atomic bool awaits_snapshot;  /* was told to request its snapshot on another connection */
 
     /* Only for the worker. */
     unsigned capabilities;    /* of enum replica_capability */

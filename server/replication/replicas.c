@@ -3,6 +3,7 @@
  * replicas: PINGs in the stream, repl-backlog-ttl, min-replicas-to-write. */
 #include "server/replication/replicas.h"
 
+#include "common/heartbeat.h"
 #include "common/memory.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
@@ -36,6 +37,7 @@ static struct {
     int64_t empty_since; /* monotonic ms: when the last replica left; 0: none has left yet */
     int64_t ping_ms;     /* monotonic: the last PING in the stream */
     int64_t getack_end;  /* the offset after the last GETACK in the stream; -1: there is none */
+    bool keeps_data;     /* see replicas_note_shutdown */
 } replicas = { .last = &replicas.first, .getack_end = -1 };
 
 static _Atomic uint64_t events[REPLICAS_EVENTS], bytes_sent;
@@ -178,15 +180,41 @@ void replicas_remove(struct replica *replica)
     pthread_mutex_unlock(&mutex);
 }
 
-/* Whether a snapshot could overwrite newer data, as after a start from an old file. The node may be
- * shutting down to prevent just that. A snapshot channel belongs to the connection that has sent
- * PSYNC from the same address. The mutex is held. */
-static bool replicas_may_be_ahead(const struct replica *replica)
+/* A Redis replica acknowledges the offset before the GETACK, so a GETACK at the end of the stream
+ * does not count. The mutex is held. */
+static int64_t replicas_needed_offset_locked(void)
+{
+    enum { GETACK_BYTES = sizeof("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n") - 1 };
+    int64_t offset = journal_offset(journal);
+    return offset == replicas.getack_end ? offset - GETACK_BYTES : offset;
+}
+
+void replicas_note_shutdown(bool keeps_data)
+{
+    pthread_mutex_lock(&mutex);
+    replicas.keeps_data = keeps_data;
+    pthread_mutex_unlock(&mutex);
+}
+
+/* Whether a shutdown leaves the replica its own writes; the operator may be stopping this node to
+ * protect them. They are overwritten only if writes of this node would otherwise end with the
+ * process. The mutex is held. */
+static bool replicas_spares_writes(const struct replica *replica)
+{
+    int64_t shared = replica->shared_offset;
+    return replica->has_other_writes &&
+           (replicas.keeps_data ||
+               (shared > 0 && heartbeat_may_explain(replicas_needed_offset_locked() - shared)));
+}
+
+/* A snapshot channel belongs to the connection that has sent PSYNC from the same address. The mutex
+ * is held. */
+static bool replicas_withholds_snapshot(const struct replica *replica)
 {
     if (!replica->is_snapshot_channel)
-        return replica->may_be_ahead;
+        return replicas_spares_writes(replica);
     for (const struct replica *other = replicas.first; other; other = other->next)
-        if (other->may_be_ahead && other->port == replica->port &&
+        if (replicas_spares_writes(other) && other->port == replica->port &&
             strcmp(other->ip, replica->ip) == 0)
             return true;
     return false;
@@ -206,7 +234,7 @@ static void replicas_request_snapshots(int64_t now)
     for (struct replica *replica = replicas.first; replica; replica = replica->next) {
         if (replica->state != REPLICA_WAITING || replica->start_ms == 0 || replica->queue)
             continue;
-        if (is_stopping && replicas_may_be_ahead(replica))
+        if (is_stopping && replicas_withholds_snapshot(replica))
             continue;
         if (replica->start_ms > latest) /* the delay has been lowered */
             replica->start_ms = latest;
@@ -399,15 +427,6 @@ void replicas_request_acks(bool even_if_paused)
     journal_wake(journal);
 }
 
-/* A Redis replica acknowledges the offset before the GETACK, so a GETACK at the end of the stream
- * does not count. The mutex is held. */
-static int64_t replicas_needed_offset_locked(void)
-{
-    enum { GETACK_BYTES = sizeof("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n") - 1 };
-    int64_t offset = journal_offset(journal);
-    return offset == replicas.getack_end ? offset - GETACK_BYTES : offset;
-}
-
 int64_t replicas_needed_offset(void)
 {
     pthread_mutex_lock(&mutex);
@@ -430,7 +449,7 @@ size_t replicas_count_lagging(void)
         else if (replica->state > REPLICA_WAITING)
             count++;
         else
-            count += !replica->may_be_ahead &&
+            count += !replicas_withholds_snapshot(replica) &&
                      (replica->state == REPLICA_WAITING || replica->awaits_snapshot);
     }
     pthread_mutex_unlock(&mutex);
@@ -450,8 +469,8 @@ void replicas_log_lagging(void)
         attached++;
         if (replica->state != REPLICA_ONLINE) {
             log_write(LOG_WARNING, "Lagging replica %s:%d: %s", replica->ip, replica->port,
-                replica->state == REPLICA_WAITING && replicas_may_be_ahead(replica)
-                    ? "it gets no snapshot, because it may have newer data than this node's files"
+                replica->state == REPLICA_WAITING && replicas_withholds_snapshot(replica)
+                    ? "it gets no snapshot, because it may have writes that this node lacks"
                     : "it has not finished its full resynchronization");
             continue;
         }

@@ -89,6 +89,9 @@ void replicas_restart_history(void);
 void replicas_request_acks(bool even_if_paused);
 /* The offset that a replica must have acknowledged to have all writes. */
 int64_t replicas_needed_offset(void);
+/* Says whether the files will have all of this node's data after the current shutdown. If so, no
+ * snapshot is sent to a replica that may have other writes. Any thread. */
+void replicas_note_shutdown(bool keeps_data);
 /* Replicas that have not acknowledged it yet, including those in a full resynchronization. If there
  * are any, asks them to do so. */
 size_t replicas_count_lagging(void);

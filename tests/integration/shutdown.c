@@ -284,6 +284,10 @@ Test(shutdown, sends_its_only_copy_to_a_replica_of_another_primary)
 {
     struct node *other = node_start("repl-diskless-sync-delay 0\n");
     struct node *primary = node_start("repl-diskless-sync-delay 600\nshutdown-timeout 600\n");
+    node_expect(primary, "OK", "SET loaded value");
+    node_expect(primary, "OK", "SAVE");
+    node_kill(primary);
+    node_restart(primary);
     struct node *replica = node_start_replica(other, "");
     wait_until(20000, node_in_sync(replica, other));
     node_expect(other, "OK", "SET old value");
@@ -292,7 +296,25 @@ Test(shutdown, sends_its_only_copy_to_a_replica_of_another_primary)
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     wait_until(20000, node_info_number(primary, "connected_slaves") > 0);
     stop_well(primary);
-    node_expect_keys(replica, 10);
+    node_expect(replica, "11", "DBSIZE");
+}
+
+Test(shutdown, of_an_outdated_successor_spares_its_sibling)
+{
+    struct node *old = node_start("repl-diskless-sync-delay 0\n");
+    struct node *new =
+        node_start_replica(old, "repl-diskless-sync-delay 600\nshutdown-timeout 600\n");
+    struct node *sibling = node_start_replica(old, "");
+    wait_until(20000, node_in_sync(new, old));
+    node_write_keys(old, 0, 10);
+    wait_until(20000, node_in_sync(new, old));
+    node_expect(new, "OK", "REPLICAOF NO ONE");
+    node_write_keys(old, 10, 90);
+    wait_until(20000, node_in_sync(sibling, old));
+    node_expect(sibling, "OK", "REPLICAOF 127.0.0.1 %d", node_port(new));
+    wait_until(20000, node_info_number(new, "connected_slaves") > 0);
+    stop_well(new);
+    node_expect_keys(sibling, 100);
 }
 
 Test(shutdown, sends_a_delayed_snapshot_to_the_former_primary)
