@@ -75,8 +75,8 @@ static void findings_find_two_clusters(
         finding_advise(finding,
             "the cluster of %s knows nodes of the other one, so don't run CLUSTER MEET. To "
             "separate them, run CLUSTER FORGET for these nodes on all nodes of that cluster. If "
-            "they once were "
-            "one cluster, you can then copy its keys with slotctl import",
+            "the two once were one cluster, save its primaries with redis-cli --rdb FILE, and add "
+            "their keys to the other with slotctl restore FILE --missing",
             finding_node_name(model, strangers.link).text);
     else
         finding_advise(finding,

@@ -1,7 +1,7 @@
 /* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
  * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false}; a
- * removed one has only "day". If it last answered as a seed, "seed" is that address, so that a
- * suggested command with a single -h also finds it. If the list can't be saved, forgotten nodes are found only if the
+ * removed one has only "day". If it last answered as a seed that no other node could reach, "seed" is
+ * that address, so that a suggested command with a single -h also finds it. If the list can't be saved, forgotten nodes are found only if the
  * user names them. */
 #include "console/operation/members.h"
 
@@ -70,19 +70,24 @@ static bool members_is_forgotten(const struct model *model, const struct model_n
     return any;
 }
 
+static bool members_is_linked(const struct model *model, int index)
+{
+    int64_t age;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            model_opinion(model, i, index, &age) == MODEL_THINKS_OK)
+            return true;
+    return false;
+}
+
 /* Whether the node may be running at an address that no other node knows. One that hangs has accepted
  * the connection, and one that only this host can't reach needs --map. */
 static bool members_is_unreachable(const struct model *model, int index)
 {
-    int64_t age;
-    if (index == MODEL_NOBODY || (model->nodes[index]->contact < MODEL_NO_CONNECTION &&
-                                     model->nodes[index]->address.port != 0))
-        return false;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->contact == MODEL_ANSWERED &&
-            model_opinion(model, i, index, &age) == MODEL_THINKS_OK)
-            return false;
-    return true;
+    return index != MODEL_NOBODY &&
+           (model->nodes[index]->contact >= MODEL_NO_CONNECTION ||
+               model->nodes[index]->address.port == 0) &&
+           !members_is_linked(model, index);
 }
 
 /* A former target keeps its mark until it has slots or no keys: Redis 7.2 and later forget a node
@@ -103,7 +108,8 @@ static bool members_add(json_t *entry, const struct model *model, const struct m
     address_format(address, &node->address);
     json_t *member = json_pack(
         "{s:s,s:I,s:b}", "address", address, "day", members_today(), "importing", importing);
-    if (node->seed && node->contact == MODEL_ANSWERED)
+    if (node->seed && node->contact == MODEL_ANSWERED && node->view.line_count > 1 &&
+        !members_is_linked(model, model_find_id(model, &node->id)))
         json_object_set_new(member, "seed", json_string(address));
     else if (node->contact != MODEL_ANSWERED)
         json_object_set(member, "seed", json_object_get(before, "seed"));
