@@ -26,6 +26,10 @@ struct model_shard_keys {
     int64_t seen_wall;           /* the same in milliseconds since 1970 */
     bool is_outdated;            /* slotctl has been suspended since */
     int64_t expiring_hashes;
+    /* What the most advanced replica has reported since; no keys: no deletions are known. */
+    struct later_count {
+        int64_t offset, keys, expires;
+    } later;
     double expiry_rate; /* keys per ms, since its start */
     /* The shard's slots at the last two polls, newest first: a key count may predate a move. */
     struct polled_slots {
@@ -100,14 +104,14 @@ static void lost_keys_follow_deletions(
     for (unsigned m = 0; had->missing_since == 0 && m < shard->member_count; m++) {
         const struct model_node *member = model->nodes[shard->members[m]];
         const struct model_figures *its = &member->figures;
-        if (finding_has_figures(member) && its->replica && !its->loading && !its->syncing &&
-            strcmp(its->replid, had->seen.replid) == 0 && its->keys > 0 &&
-            its->keys < had->seen.keys && lost_keys_may_have_deleted(had, its->offset, its) &&
-            !model_node_has_skipped_writes(member) &&
-            !node_id_equal(&had->incomplete, &member->id)) {
-            had->seen.keys = its->keys;
-            had->seen.expires = its->expires;
-        }
+        if (!finding_has_figures(member) || !its->replica || its->loading || its->syncing ||
+            strcmp(its->replid, had->seen.replid) != 0 || its->offset <= had->later.offset)
+            continue;
+        bool has_deleted = its->keys > 0 && its->keys < had->seen.keys &&
+                           lost_keys_may_have_deleted(had, its->offset, its) &&
+                           !model_node_has_skipped_writes(member) &&
+                           !node_id_equal(&had->incomplete, &member->id);
+        had->later = (struct later_count){ its->offset, has_deleted ? its->keys : 0, its->expires };
     }
 }
 
@@ -232,6 +236,11 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             continue;
         struct polled_slots slots = lost_keys_poll_slots(model, shard);
         bool same = had->run_id[0] == '\0' || strcmp(had->run_id, primary->run_id) == 0;
+        if (!same && had->later.keys > 0) {
+            had->seen.keys = had->later.keys;
+            had->seen.expires = had->later.expires;
+            had->later.keys = 0;
+        }
         if (strcmp(had->lacking_run_id, primary->run_id) != 0) {
             /* Count the keys written between two restarts, unless the original count is back:
              * clients may then have rewritten the same keys. */
