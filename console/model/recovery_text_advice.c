@@ -64,6 +64,16 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     return NULL;
 }
 
+/* A slotd node may replace a primary that lacks its data. */
+static const char *recovery_warn_of_takeover(
+    const struct model *model, const struct model_node *node)
+{
+    return recovery_may_run(model, node, "slotd")
+               ? ". If it takes over instead, newer writes to the current primary will be lost, so "
+                 "run slotctl backup first"
+               : "";
+}
+
 struct finding_text recovery_advise_return(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -89,11 +99,7 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
         text_print(text.text, sizeof text.text,
             "start it again only after you have copied its files: they will be overwritten with "
             "the data of %s, which %s%s",
-            finding_node_name(model, primary).text, why,
-            recovery_may_run(model, node, "slotd")
-                ? ". If it takes over instead, newer writes to the current primary will be lost, "
-                  "so run slotctl backup first"
-                : "");
+            finding_node_name(model, primary).text, why, recovery_warn_of_takeover(model, node));
     return text;
 }
 
@@ -126,14 +132,15 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
     }
     const char *why = recovery_explain_lack(model, index, primary);
     finding_advise(finding,
-        "%sfirst copy its files: when it resumes, its data will be replaced with that of %s%s%s. "
+        "%sfirst copy its files: when it resumes, its data will be replaced with that of %s%s%s%s. "
         "To save keys that are only in its memory, block its connections to the other nodes before "
         "it resumes, and run SAVE on it. Then check its process: %s",
         is_awaited    ? "if it runs slotd, resume it now, so that it can take over. Otherwise, "
         : why != NULL ? ""
                       : "if keys have been missing since it stopped answering, ",
         finding_node_name(model, primary).text, why != NULL ? ", which " : "",
-        why != NULL ? why : "", finding_stuck_reasons);
+        why != NULL ? why : "", why != NULL ? recovery_warn_of_takeover(model, node) : "",
+        finding_stuck_reasons);
 }
 
 /* Continues "no other node is known to have its keys". Empty: there is no exception. */
