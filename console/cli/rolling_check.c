@@ -376,7 +376,7 @@ int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const j
         if (before != NULL && other->run_id[0] != '\0' && strcmp(before, other->run_id) != 0 &&
             !node_id_equal(&other->id, &node->id))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s was restarted while it was the turn of %s. Make sure that the command restarts "
+                "%s was restarted during the step for %s. Make sure that the command restarts "
                 "only the node that it is run for",
                 finding_node_name(model, i).text, node->name);
     }

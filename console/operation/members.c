@@ -1,8 +1,8 @@
 /* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
  * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false}; a
- * removed one has only "day". If it last answered as a seed that no other node could reach, "seed" is
- * that address, so that a suggested command with a single -h also finds it. If the list can't be saved, forgotten nodes are found only if the
- * user names them. */
+ * removed one has only "day". If it last answered as a seed that no other node could reach, "seed"
+ * is that address, so that a suggested command with a single -h also finds it. If the list can't be
+ * saved, forgotten nodes are found only if the user names them. */
 #include "console/operation/members.h"
 
 #include "common/memory.h"
@@ -80,8 +80,8 @@ static bool members_is_linked(const struct model *model, int index)
     return false;
 }
 
-/* Whether the node may be running at an address that no other node knows. One that hangs has accepted
- * the connection, and one that only this host can't reach needs --map. */
+/* Whether the node may be running at an address that no other node knows. One that hangs has
+ * accepted the connection, and one that only this host can't reach needs --map. */
 static bool members_is_unreachable(const struct model *model, int index)
 {
     return index != MODEL_NOBODY &&

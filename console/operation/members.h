@@ -1,6 +1,8 @@
 /* Remembers the addresses of a cluster's nodes, to find one that the others have forgotten (CLUSTER
  * FORGET). No node lists it any more, but it may have the only copy of some keys.
  *
+ * It also finds nodes that are running at addresses that the others don't know.
+ *
  * Whatever listens at such an address gets the password, so as few as possible are tried. Nodes
  * that slotctl has removed, or last saw more than 30 days ago, are skipped. Once all slots are
  * covered and none is open, only nodes that were last seen importing a slot are kept. */
@@ -20,8 +22,9 @@ void members_mark_importing(const struct node_id *id, bool importing);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
- * that have slots without another owner, or were last seen importing slots, become seeds
- * of the model. So do given or former seeds at which an unreachable node answers. Returns whether there are any. */
+ * that have slots without another owner, or were last seen importing slots, become seeds of the
+ * model. So do given or former seeds at which an unreachable node answers. Returns whether there
+ * are any. */
 bool members_find_forgotten(struct model *model);
 
 /* The same for code that runs inside the loop. The model must outlive the search. */

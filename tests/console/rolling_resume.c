@@ -85,7 +85,7 @@ Test(console_rolling_resume, a_command_that_restarts_another_node_is_not_repeate
     cr_expect_eq(slotctl("-p %d --yes rolling --at %d sh -c 'redis-cli -p %d debug restart; true'",
                      cluster_first_port(cluster), a, b),
         1, "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf("%d was restarted while it was the turn of %d", b, a)),
+    cr_expect(slotctl_printed(scratch_printf("%d was restarted during the step for %d", b, a)),
         "%s", slotctl_output);
 }
 
