@@ -107,10 +107,8 @@ static void step_failover_save_loss(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
     const struct model_node *old = step_node_in_model(operation, step->peer);
-    if (old == NULL || step->copy == RECOVERY_FULL_COPY)
-        return;
-    bool was_unseen = operation->plan.accepts_loss && step->peer_lost && old->figures_at == 0;
-    if (!was_unseen && !(step->peer_empty && step->node_keys > 0))
+    if (!operation->plan.accepts_loss || !step->peer_lost || step->copy == RECOVERY_FULL_COPY ||
+        old == NULL || old->figures_at != 0)
         return;
     if (old->last_seen.keys - step->node_keys <= MAX(FEW, old->last_seen.keys / FEW_OF))
         last_seen_save_takeover(operation->options.model, &operation->plan.nodes[step->node].id,

@@ -29,7 +29,6 @@
 #include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
 #include "server/replication/replicas.h"
-#include "server/replication/role.h"
 #include "server/request/call.h"
 #include "server/request/command_rows.h"
 #include "server/request/info.h"
@@ -207,7 +206,7 @@ static void shutdown_end_scripts(const struct shutdown *now)
  * meantime. */
 static bool shutdown_pause(struct shutdown *now)
 {
-    replicas_note_shutdown(true); /* that can only be known once writes are paused */
+    replicas_note_shutdown(REPLICAS_ALL_SAVED); /* it can only be known once writes are paused */
     bool paused = now->flags & SHUTDOWN_NOSAVE
                       ? pause_try_begin_beside_scripts(PAUSE_SHUTDOWN, true, INT64_MAX)
                       : pause_try_begin(PAUSE_SHUTDOWN, true, INT64_MAX);
@@ -404,13 +403,14 @@ static void shutdown_end_save(const struct shutdown *now)
         shutdown_stop(now);
 }
 
-/* A node that has been a replica may have received data that doesn't count as a change. */
-static bool shutdown_keeps_data(const struct shutdown *now)
+static enum replicas_unsaved shutdown_find_unsaved(const struct shutdown *now)
 {
+    struct rdb_save_figures figures = rdb_save_figures();
     bool saves = now->flags & SHUTDOWN_SAVE ||
                  (!(now->flags & SHUTDOWN_NOSAVE) && config_text_is_set(CONFIG_SAVE));
-    return saves || aof_is_on(persistence_aof()) ||
-           (rdb_save_figures().changes == 0 && role_generation() == 0);
+    if (saves || aof_is_on(persistence_aof()) || figures.changes == 0)
+        return REPLICAS_ALL_SAVED;
+    return figures.own_changes > 0 ? REPLICAS_OWN_UNSAVED : REPLICAS_INHERITED_UNSAVED;
 }
 
 static void shutdown_tick(struct executor *executor, unsigned worker, unsigned workers)
@@ -426,7 +426,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
         return;
     if (is_new)
         shutdown_retry_rewrite();
-    replicas_note_shutdown(shutdown_keeps_data(&now));
+    replicas_note_shutdown(shutdown_find_unsaved(&now));
     bool in_time = !(now.flags & SHUTDOWN_NOW) && clock_monotonic_ms() < now.deadline;
     if ((in_time && (shutdown_is_aof_incomplete() || shutdown_is_aof_failing(&now))) ||
         (shutdown_is_aof_behind() && (in_time || shutdown_has_time_for_aof(&now))))

@@ -20,6 +20,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 enum { RETRY_SECONDS = 5 /* after a save that failed */ };
@@ -49,7 +50,7 @@ static struct {
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
-    uint64_t loaded_changes, saved_changes, started_changes;
+    uint64_t loaded_changes, promoted_changes, saved_changes, started_changes;
     uint64_t saves, failures, last_copied;
     int64_t refusing_since; /* monotonic ms: since when clients can't write; 0: they can */
 } state = { .last_ok = true, .last_seconds = -1 };
@@ -76,6 +77,13 @@ void rdb_save_data_loaded(void)
     pthread_mutex_lock(&mutex);
     state.last_save = clock_unix_ms() / 1000;
     state.loaded_changes = state.saved_changes = rdb_save_count_changes();
+    pthread_mutex_unlock(&mutex);
+}
+
+void rdb_save_note_promotion(void)
+{
+    pthread_mutex_lock(&mutex);
+    state.promoted_changes = rdb_save_count_changes();
     pthread_mutex_unlock(&mutex);
 }
 
@@ -119,6 +127,7 @@ struct rdb_save_figures rdb_save_figures(void)
         .last_ok = state.last_ok,
         .changes = rdb_save_count_changes() - state.saved_changes,
         .changes_since_load = rdb_save_count_changes() - state.loaded_changes,
+        .own_changes = rdb_save_count_changes() - MAX(state.loaded_changes, state.promoted_changes),
         .saves = state.saves,
         .failures = state.failures,
         .last_copied = state.last_copied,

@@ -64,6 +64,7 @@ struct rdb_save_figures {
     bool saving, last_ok;
     uint64_t changes;            /* since the last save */
     uint64_t changes_since_load; /* since rdb_save_data_loaded() */
+    uint64_t own_changes;        /* since then, or since the last promotion if that was later */
     uint64_t saves;
     uint64_t failures;    /* saves that have failed since the last one that succeeded */
     uint64_t last_copied; /* bytes that writers had to copy for the last save */
@@ -72,6 +73,7 @@ struct rdb_save_figures {
     int64_t last_seconds, current_seconds;
 };
 struct rdb_save_figures rdb_save_figures(void);
-void rdb_save_reset_stats(void); /* CONFIG RESETSTAT: the number of saves */
+void rdb_save_note_promotion(void); /* while all turns are stopped */
+void rdb_save_reset_stats(void);    /* CONFIG RESETSTAT: the number of saves */
 
 #endif

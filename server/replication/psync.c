@@ -239,7 +239,7 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
         (long long)history.second_offset);
 }
 
-/* Notes whether the replica may have writes that this node lacks, and how much they have in common.
+/* Notes whether the replica may have writes that this node lacks, and whether their data is related.
  * Append-only files and early RDB files leave no second ID, so an unknown ID counts. */
 static void psync_compare_histories(struct replica *replica, const struct psync *psync)
 {
@@ -247,7 +247,7 @@ static void psync_compare_histories(struct replica *replica, const struct psync 
     int64_t shared = strcmp(psync->id, history.id) == 0 ? journal_offset(replicas_journal())
                      : strcmp(psync->id, history.second_id) == 0 ? history.second_offset - 1
                                                                  : 0;
-    replica->shared_offset = shared;
+    replica->shares_history = shared > 0;
     replica->has_other_writes = psync->offset - 1 > shared;
 }
 

@@ -50,7 +50,7 @@ struct replica {
 
     /* The worker writes these, and any thread may read them. */
     _Atomic bool has_other_writes; /* it may have writes that this node lacks */
-    _Atomic int64_t shared_offset; /* where its history and this node's diverge; 0: unrelated */
+    _Atomic bool shares_history;   /* its PSYNC has named a replication ID of this node */
     _Atomic bool awaits_snapshot;  /* was told to request its snapshot on another connection */
 
     /* Only for the worker. */

@@ -3,7 +3,6 @@
  * replicas: PINGs in the stream, repl-backlog-ttl, min-replicas-to-write. */
 #include "server/replication/replicas.h"
 
-#include "common/heartbeat.h"
 #include "common/memory.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
@@ -37,7 +36,7 @@ static struct {
     int64_t empty_since; /* monotonic ms: when the last replica left; 0: none has left yet */
     int64_t ping_ms;     /* monotonic: the last PING in the stream */
     int64_t getack_end;  /* the offset after the last GETACK in the stream; -1: there is none */
-    bool keeps_data;     /* see replicas_note_shutdown */
+    enum replicas_unsaved unsaved; /* see replicas_note_shutdown */
 } replicas = { .last = &replicas.first, .getack_end = -1 };
 
 static _Atomic uint64_t events[REPLICAS_EVENTS], bytes_sent;
@@ -180,19 +179,10 @@ void replicas_remove(struct replica *replica)
     pthread_mutex_unlock(&mutex);
 }
 
-/* A Redis replica acknowledges the offset before the GETACK, so a GETACK at the end of the stream
- * does not count. The mutex is held. */
-static int64_t replicas_needed_offset_locked(void)
-{
-    enum { GETACK_BYTES = sizeof("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n") - 1 };
-    int64_t offset = journal_offset(journal);
-    return offset == replicas.getack_end ? offset - GETACK_BYTES : offset;
-}
-
-void replicas_note_shutdown(bool keeps_data)
+void replicas_note_shutdown(enum replicas_unsaved unsaved)
 {
     pthread_mutex_lock(&mutex);
-    replicas.keeps_data = keeps_data;
+    replicas.unsaved = unsaved;
     pthread_mutex_unlock(&mutex);
 }
 
@@ -201,10 +191,9 @@ void replicas_note_shutdown(bool keeps_data)
  * process. The mutex is held. */
 static bool replicas_spares_writes(const struct replica *replica)
 {
-    int64_t shared = replica->shared_offset;
     return replica->has_other_writes &&
-           (replicas.keeps_data ||
-               (shared > 0 && heartbeat_may_explain(replicas_needed_offset_locked() - shared)));
+           (replicas.unsaved == REPLICAS_ALL_SAVED ||
+               (replicas.unsaved == REPLICAS_INHERITED_UNSAVED && replica->shares_history));
 }
 
 /* A snapshot channel belongs to the connection that has sent PSYNC from the same address. The mutex
@@ -425,6 +414,15 @@ void replicas_request_acks(bool even_if_paused)
         replicas.getack_end = journal_append(journal, JOURNAL_NO_DB, getack, 3);
     pthread_mutex_unlock(&mutex);
     journal_wake(journal);
+}
+
+/* A Redis replica acknowledges the offset before the GETACK, so a GETACK at the end of the stream
+ * does not count. The mutex is held. */
+static int64_t replicas_needed_offset_locked(void)
+{
+    enum { GETACK_BYTES = sizeof("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n") - 1 };
+    int64_t offset = journal_offset(journal);
+    return offset == replicas.getack_end ? offset - GETACK_BYTES : offset;
 }
 
 int64_t replicas_needed_offset(void)

@@ -89,9 +89,15 @@ void replicas_restart_history(void);
 void replicas_request_acks(bool even_if_paused);
 /* The offset that a replica must have acknowledged to have all writes. */
 int64_t replicas_needed_offset(void);
-/* Says whether the files will have all of this node's data after the current shutdown. If so, no
- * snapshot is sent to a replica that may have other writes. Any thread. */
-void replicas_note_shutdown(bool keeps_data);
+/* Which of this node's data its files will lack after a shutdown. */
+enum replicas_unsaved {
+    REPLICAS_ALL_SAVED,
+    REPLICAS_INHERITED_UNSAVED, /* only what it had received before its promotion */
+    REPLICAS_OWN_UNSAVED,
+};
+/* During a shutdown, this decides whether a replica that may have other writes gets a snapshot. Any
+ * thread. */
+void replicas_note_shutdown(enum replicas_unsaved unsaved);
 /* Replicas that have not acknowledged it yet, including those in a full resynchronization. If there
  * are any, asks them to do so. */
 size_t replicas_count_lagging(void);

@@ -10,6 +10,7 @@
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
+#include "server/persistence/rdb_save.h"
 #include "server/replication/primary_link.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/primary_socket.h"
@@ -154,6 +155,8 @@ static bool role_apply_wanted(bool may_wait)
     }
     struct primary_target now = target;
     pthread_mutex_unlock(&mutex);
+    if (was_replica && !will)
+        rdb_save_note_promotion();
     turn_resume_all();
     postponed = false;
     primary_link_retarget(now.generation, will);

@@ -313,6 +313,7 @@ Test(shutdown, of_an_outdated_successor_spares_its_sibling)
     wait_until(20000, node_in_sync(sibling, old));
     node_expect(sibling, "OK", "REPLICAOF 127.0.0.1 %d", node_port(new));
     wait_until(20000, node_info_number(new, "connected_slaves") > 0);
+    node_expect(new, "0", "PUBLISH channel message"); /* it moves the offset, but is no data */
     stop_well(new);
     node_expect_keys(sibling, 100);
 }
