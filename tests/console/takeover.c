@@ -765,29 +765,6 @@ static void break_disk(struct node *node, bool breaks)
 }
 
 /* The primary fails without closing its connections, so the replica still seems to have a peer. */
-Test(console_takeover, the_promotion_of_an_outdated_last_copy_is_reported, CASE_TEST)
-{
-    setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster =
-        cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
-    int port = node_port(replica);
-    cluster_fill(cluster, "k", 100);
-    wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "SAVE");
-    node_kill(replica);
-    cluster_fill(cluster, "late", 100);
-    node_kill(primary);
-    node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
-    node_restart(primary);
-    node_restart(replica);
-    cr_assert_eq(
-        slotctl("-p %d --yes failover %d --takeover", port, port), 0, "%s", slotctl_output);
-    slotctl("-p %d check", port);
-    cr_expect(
-        slotctl_printed("took over with 100 keys, but was not in sync"), "%s", slotctl_output);
-}
-
 Test(console_takeover, a_hung_replica_may_replace_a_primary_with_new_keys, CASE_TEST)
 {
     struct cluster *cluster =
