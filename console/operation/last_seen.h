@@ -27,7 +27,7 @@ bool last_seen_save_move_loss(
  * their number is extrapolated from other slots, and the report is only a warning. */
 void last_seen_save_abandoned(
     struct model *model, const struct slot_set *slots, int64_t keys, bool were_seen);
-/* Adds a warning that an outdated replica has replaced a primary whose key count is unknown. `id`,
+/* Adds a warning that an outdated replica has replaced a primary that may have had other keys. `id`,
  * `name` and `keys` describe the replica, and `primary` is the old primary's name. */
 void last_seen_save_takeover(struct model *model, const struct node_id *id, const char *name,
     const char *primary, int64_t keys);

@@ -111,6 +111,7 @@ struct plan_step {
     int64_t strays;
     int64_t peer_keys_max, node_keys; /* see struct guard_request */
     bool peer_lost, peer_empty, accepts_loss;
+    bool peer_has_new_writes; /* node is the last copy, but clients have written to peer since */
 };
 
 struct plan {

@@ -1,6 +1,7 @@
 /* Plans a failover: which replica takes over, and what that may lose. */
 #include "console/operation/plan_failover.h"
 
+#include "common/heartbeat.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
@@ -190,6 +191,17 @@ static struct finding_text plan_failover_describe_gap(
     return text;
 }
 
+/* Whether clients have written to a primary since it loaded its files. Redis and Valkey also count
+ * the commands of an append-only file as changes. */
+static bool plan_failover_has_new_writes(const struct model_node *primary)
+{
+    const struct model_figures *figures = &primary->figures;
+    return !recovery_started_empty(primary) && figures->unsaved_changes > 0 &&
+           (figures->aof == MODEL_AOF_OFF ||
+               (model_node_is_slotd(primary) && figures->loaded_offset >= 0 &&
+                   !heartbeat_may_explain(figures->offset - figures->loaded_offset)));
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more, this one may evict keys or delete those of other shards, and an
  * election in another shard may lose keys. */
@@ -299,6 +311,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);
         plan->steps[0].strays = recovery.strays;
+        plan->steps[0].peer_has_new_writes =
+            recovery.undoes_writes && plan_failover_has_new_writes(model->nodes[primary]);
         plan->steps[0].peer_keys_max =
             plan_failover_limit_keys(model->nodes[primary], model->nodes[replica], &recovery);
         plan->steps[0].node_keys = model->nodes[replica]->figures.keys;

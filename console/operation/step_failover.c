@@ -107,10 +107,11 @@ static void step_failover_save_loss(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
     const struct model_node *old = step_node_in_model(operation, step->peer);
-    if (!operation->plan.accepts_loss || !step->peer_lost || step->copy == RECOVERY_FULL_COPY ||
-        old == NULL || old->figures_at != 0)
-        return;
-    if (old->last_seen.keys - step->node_keys <= MAX(FEW, old->last_seen.keys / FEW_OF))
+    bool is_uncounted =
+        operation->plan.accepts_loss && step->peer_lost && step->copy != RECOVERY_FULL_COPY &&
+        old != NULL && old->figures_at == 0 &&
+        old->last_seen.keys - step->node_keys <= MAX(FEW, old->last_seen.keys / FEW_OF);
+    if (is_uncounted || step->peer_has_new_writes)
         last_seen_save_takeover(operation->options.model, &operation->plan.nodes[step->node].id,
             step_node_name(operation, step->node), step_node_name(operation, step->peer),
             step->node_keys);

@@ -765,6 +765,35 @@ static void break_disk(struct node *node, bool breaks)
 }
 
 /* The primary fails without closing its connections, so the replica still seems to have a peer. */
+static void replace_primary_with_old_file(bool has_new_writes)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", 50);
+    node_expect(primary, "OK", "SAVE");
+    cluster_fill(cluster, "late", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "state:ok") != NULL);
+    if (has_new_writes)
+        node_expect(primary, "OK", "SET new value");
+    cr_assert_eq(slotctl("-p %d --yes failover %d --takeover --accept-loss", port, port), 0, "%s",
+        slotctl_output);
+    slotctl("-p %d check", port);
+    cr_expect_eq(slotctl_printed("keys may be lost"), has_new_writes, "%s", slotctl_output);
+}
+
+Test(console_takeover, the_writes_that_a_last_copy_undoes_are_reported, CASE_TEST)
+{
+    replace_primary_with_old_file(false);
+    replace_primary_with_old_file(true);
+}
+
 Test(console_takeover, a_hung_replica_may_replace_a_primary_with_new_keys, CASE_TEST)
 {
     struct cluster *cluster =
