@@ -408,7 +408,8 @@ static enum replicas_unsaved shutdown_find_unsaved(const struct shutdown *now)
     struct rdb_save_figures figures = rdb_save_figures();
     bool saves = now->flags & SHUTDOWN_SAVE ||
                  (!(now->flags & SHUTDOWN_NOSAVE) && config_text_is_set(CONFIG_SAVE));
-    if (saves || aof_is_on(persistence_aof()) || figures.changes == 0)
+    bool may_fail = now->flags & SHUTDOWN_FORCE; /* the node then exits all the same */
+    if (((saves || aof_is_on(persistence_aof())) && !may_fail) || figures.changes == 0)
         return REPLICAS_ALL_SAVED;
     return figures.own_changes > 0 ? REPLICAS_OWN_UNSAVED : REPLICAS_INHERITED_UNSAVED;
 }

@@ -764,7 +764,6 @@ static void break_disk(struct node *node, bool breaks)
         0);
 }
 
-/* The primary fails without closing its connections, so the replica still seems to have a peer. */
 static void replace_primary_with_old_file(bool has_new_writes)
 {
     setenv("SERVER", "redis-server", 1);
@@ -813,6 +812,7 @@ Test(console_takeover, a_hung_replica_may_replace_a_primary_with_new_keys, CASE_
     node_resume(replica);
 }
 
+/* The primary fails without closing its connections, so the replica still seems to have a peer. */
 Test(console_takeover, the_last_copy_outlasts_an_unwritable_disk, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");

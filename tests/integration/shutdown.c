@@ -9,6 +9,7 @@
 #include "tests/support/wait.h"
 #include <netinet/in.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -297,6 +298,23 @@ Test(shutdown, sends_its_only_copy_to_a_replica_of_another_primary)
     wait_until(20000, node_info_number(primary, "connected_slaves") > 0);
     stop_well(primary);
     node_expect(replica, "11", "DBSIZE");
+}
+
+Test(shutdown, with_force_does_not_rely_on_its_save)
+{
+    struct node *old = node_start("repl-diskless-sync-delay 0\n");
+    struct node *new = node_start_replica(
+        old, "repl-diskless-sync-delay 600\nshutdown-timeout 600\nshutdown-on-sigterm force\n");
+    wait_until(20000, node_in_sync(new, old));
+    node_expect(new, "OK", "REPLICAOF NO ONE");
+    node_expect(new, "OK", "CONFIG SET save %s", "3600 1");
+    cr_assert_eq(mkdir(node_path(new, "dump.rdb"), 0700), 0);
+    node_expect(old, "0", "PUBLISH channel message");
+    node_write_keys(new, 0, 10);
+    node_expect(old, "OK", "REPLICAOF 127.0.0.1 %d", node_port(new));
+    wait_until(20000, node_info_number(new, "connected_slaves") > 0);
+    node_stop(new);
+    node_expect_keys(old, 10);
 }
 
 Test(shutdown, of_an_outdated_successor_spares_its_sibling)
