@@ -103,7 +103,8 @@ static void step_atomic_fail(struct operation *operation, bool target_answers)
             format_slots(&atomic->batch).text, source,
             atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source",
             was_closed
-                ? " The target may have run out of memory, or the source's masteruser may not be "
+                ? " The target may have been restarted or have run out of memory, or the source's "
+                  "masteruser may not be "
                   "allowed to write all keys there; --move-method keys doesn't need that user"
                 : "");
         move->failing = true;
