@@ -408,8 +408,12 @@ static enum replicas_unsaved shutdown_find_unsaved(const struct shutdown *now)
     struct rdb_save_figures figures = rdb_save_figures();
     bool saves = now->flags & SHUTDOWN_SAVE ||
                  (!(now->flags & SHUTDOWN_NOSAVE) && config_text_is_set(CONFIG_SAVE));
-    bool may_fail = now->flags & SHUTDOWN_FORCE; /* the node then exits all the same */
-    if (((saves || aof_is_on(persistence_aof())) && !may_fail) || figures.changes == 0)
+    const struct aof *aof = persistence_aof();
+    /* With FORCE, the node exits even if it can't write, so only what is in its files counts. */
+    bool will_be_saved = (saves || aof_is_on(aof)) && !(now->flags & SHUTDOWN_FORCE);
+    bool is_in_aof = aof_is_on(aof) && aof_errno(aof) == 0 && !shutdown_is_aof_incomplete() &&
+                     !shutdown_is_aof_behind();
+    if (will_be_saved || is_in_aof || figures.changes == 0)
         return REPLICAS_ALL_SAVED;
     return figures.own_changes > 0 ? REPLICAS_OWN_UNSAVED : REPLICAS_INHERITED_UNSAVED;
 }

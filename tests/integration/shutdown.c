@@ -317,6 +317,22 @@ Test(shutdown, with_force_does_not_rely_on_its_save)
     node_expect_keys(old, 10);
 }
 
+Test(shutdown, with_force_relies_on_a_complete_append_only_file)
+{
+    struct node *old = node_start("repl-diskless-sync-delay 0\n");
+    struct node *new =
+        node_start("appendonly yes\nrepl-diskless-sync-delay 600\nshutdown-on-sigterm force\n");
+    struct node *replica = node_start_replica(old, "");
+    wait_until(20000, node_in_sync(replica, old));
+    node_write_keys(old, 0, 100);
+    node_write_keys(new, 0, 10);
+    wait_until(20000, node_in_sync(replica, old));
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(new));
+    wait_until(20000, node_info_number(new, "connected_slaves") > 0);
+    stop_well(new);
+    node_expect_keys(replica, 100);
+}
+
 Test(shutdown, of_an_outdated_successor_spares_its_sibling)
 {
     struct node *old = node_start("repl-diskless-sync-delay 0\n");
