@@ -167,7 +167,11 @@ int64_t lost_keys_count_left(
     /* An empty RDB file gives a node a second ID, but no backlog of that history. */
     bool has_no_history = node->figures.second_offset <= 0 ||
                           node->figures.backlog_start == node->figures.second_offset;
-    bool is_refilled = was_in_shard && !lost_keys_is_same_process(seen, node) &&
+    /* A node that was promoted again can't have been refilled without writes. */
+    bool has_inherited =
+        strcmp(seen->run_id, node->run_id) == 0 && node->figures.second_offset > 0 &&
+        node->figures.offset - node->figures.second_offset < MODEL_KEY_BYTES * node->figures.keys;
+    bool is_refilled = was_in_shard && !has_inherited && !lost_keys_is_same_process(seen, node) &&
                        recovery_started_empty(node) && has_no_history;
     return is_refilled || lost_keys_has_started_over(model, seen, node) ? 0 : node->figures.keys;
 }

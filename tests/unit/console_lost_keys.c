@@ -821,6 +821,15 @@ Test(console_lost_keys, the_offset_of_an_append_only_file_does_not_prove_its_key
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
 }
 
+Test(console_lost_keys, a_primary_that_is_elected_again_has_not_been_refilled)
+{
+    struct model_event loss;
+    come_back("run_id:a\r\nrdb_last_load_keys_loaded:0\r\nmaster_replid2:new\r\n"
+              "second_repl_offset:101\r\nrepl_backlog_first_byte_offset:101\r\n"
+              "master_repl_offset:100\r\ndb0:keys=5461,expires=0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "%s", loss.text);
+}
+
 Test(console_lost_keys, two_failovers_are_not_called_a_restart)
 {
     struct model_event loss;
