@@ -377,7 +377,7 @@ int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const j
             !node_id_equal(&other->id, &node->id))
             return cli_fail(cli, CLI_PROBLEM,
                 "%s was restarted during the step for %s. Make sure that the command restarts "
-                "only the node that it is run for",
+                "only the specified node",
                 finding_node_name(model, i).text, node->name);
     }
     return CLI_DONE;

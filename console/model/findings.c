@@ -73,10 +73,10 @@ static void findings_find_two_clusters(
         finding_advise(finding, "start slotctl again with the nodes of only one cluster");
     else if (strangers.is_one_way)
         finding_advise(finding,
-            "the cluster of %s knows nodes of the other one, so don't run CLUSTER MEET. To "
-            "separate them, run CLUSTER FORGET for these nodes on all nodes of that cluster. If "
-            "the two once were one cluster, save its primaries with redis-cli --rdb FILE, and add "
-            "their keys to the other with slotctl restore FILE --missing",
+            "the cluster of %s lists nodes of the other cluster. Don't run CLUSTER MEET. To "
+            "separate them, run CLUSTER FORGET for these nodes on every node of the first cluster. "
+            "If the two used to be one cluster, back up the primaries of the first with redis-cli "
+            "--rdb FILE, and restore the files into the second with slotctl restore FILE --missing",
             finding_node_name(model, strangers.link).text);
     else
         finding_advise(finding,

@@ -94,7 +94,7 @@ static bool findings_is_isolated(const struct model *model, int index)
     return true;
 }
 
-/* An address at which other nodes look for this one in vain; or NULL. */
+/* An outdated address that another node lists for this one; or NULL. */
 static const struct address *findings_find_old_address(const struct model *model, int index)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
@@ -127,8 +127,8 @@ static void findings_find_changed_addresses(
     if (old == NULL || isolated < 2)
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "%u nodes can't reach any other, and addresses seem to have changed: for example, %s is "
-        "still known as %s:%u",
+        "%u nodes are isolated, probably because their addresses have changed: for example, %s is "
+        "still listed at %s:%u",
         isolated, finding_node_name(model, moved).text, old->ip, old->port);
     finding_advise(finding,
         "run CLUSTER MEET NEW-IP PORT on each primary for each other primary. Only when all "
@@ -166,7 +166,8 @@ const struct finding_row findings_of_reach[] = {
     { "nodes-not-asked", FINDING_WARNING, 0, findings_find_not_asked,
         "nothing: the limit applies only to slotctl", FINDING_IN_GOSSIP },
     { "addresses-changed", FINDING_PROBLEM, GOSSIP_MS, findings_find_changed_addresses,
-        "the nodes reply with CLUSTERDOWN, or redirect to the old addresses", FINDING_IN_GOSSIP },
+        "commands fail with CLUSTERDOWN or are redirected to the old addresses",
+        FINDING_IN_GOSSIP },
     { "nodes-out-of-reach", FINDING_WARNING, 0, findings_find_out_of_reach,
         "nothing, if they are on the same network as the nodes", FINDING_IN_GOSSIP },
     { NULL },

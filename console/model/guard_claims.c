@@ -40,14 +40,14 @@ static bool guard_are_strangers(const struct model *model, int one, int other)
     return true;
 }
 
-static bool guard_has_succeeded(const struct model_node *node, const struct model_node *former)
+static bool guard_is_successor(const struct model_node *node, const struct model_node *former)
 {
     const char *id = node->figures.replid2;
     return id[strspn(id, "0")] != '\0' &&
            (strcmp(id, former->figures.replid) == 0 || strcmp(id, former->figures.replid2) == 0);
 }
 
-static bool guard_is_known_around(const struct model *model, int viewer, int about)
+static bool guard_is_known_to_peers(const struct model *model, int viewer, int about)
 {
     for (int i = 0; i < (int)model->node_count; i++)
         if (guard_knows(model, viewer, i) && guard_knows(model, i, about))
@@ -58,19 +58,19 @@ static bool guard_is_known_around(const struct model *model, int viewer, int abo
 /* Whether several primaries that are unknown in the cluster of `one` claim its slots. They may well
  * know that cluster, after a handshake that wasn't returned. Former primaries that were forgotten
  * after a failover aren't a cluster of their own. */
-static bool guard_ignores_cluster(const struct model *model, int one, int other)
+static bool guard_has_rival_cluster(const struct model *model, int one, int other)
 {
     bool are_several = false;
     if (!model_node_responds(model->nodes[one]) || guard_is_alone(model, one) ||
-        guard_is_known_around(model, one, other))
+        guard_is_known_to_peers(model, one, other))
         return false;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = model->slots[s].owner, second = model->slots[s].second_owner;
         if (second == MODEL_NOBODY ||
             guard_knows(model, one, owner) == guard_knows(model, one, second))
             continue;
-        if (guard_has_succeeded(model->nodes[owner], model->nodes[second]) ||
-            guard_has_succeeded(model->nodes[second], model->nodes[owner]))
+        if (guard_is_successor(model->nodes[owner], model->nodes[second]) ||
+            guard_is_successor(model->nodes[second], model->nodes[owner]))
             return false;
         int outsider = guard_knows(model, one, owner) ? second : owner;
         are_several |= outsider != other && guard_knows(model, outsider, other);
@@ -89,7 +89,7 @@ static bool guard_leads_to(const struct model *model, int viewer, int node)
 
 struct guard_strangers guard_find_strangers(const struct model *model)
 {
-    struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY, false };
+    struct guard_strangers pair = { MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
     for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
         if (slot->second_owner == MODEL_NOBODY ||
@@ -98,9 +98,9 @@ struct guard_strangers guard_find_strangers(const struct model *model)
         pair.one = slot->owner;
         pair.other = slot->second_owner;
         if (!guard_are_strangers(model, pair.one, pair.other)) {
-            if (guard_ignores_cluster(model, pair.one, pair.other))
+            if (guard_has_rival_cluster(model, pair.one, pair.other))
                 return (struct guard_strangers){ pair.one, pair.other, pair.other, true };
-            if (guard_ignores_cluster(model, pair.other, pair.one))
+            if (guard_has_rival_cluster(model, pair.other, pair.one))
                 return (struct guard_strangers){ pair.one, pair.other, pair.one, true };
             continue;
         }
@@ -113,7 +113,7 @@ struct guard_strangers guard_find_strangers(const struct model *model)
             !(guard_is_alone(model, pair.one) || guard_is_alone(model, pair.other)))
             return pair;
     }
-    return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY, false };
+    return (struct guard_strangers){ MODEL_NOBODY, MODEL_NOBODY, MODEL_NOBODY };
 }
 
 bool guard_check_one_cluster(const struct model *model, struct error *error)

@@ -26,7 +26,8 @@ struct model_shard_keys {
     int64_t seen_wall;           /* the same in milliseconds since 1970 */
     bool is_outdated;            /* slotctl has been suspended since */
     int64_t expiring_hashes;
-    /* What the most advanced replica has reported since; no keys: no deletions are known. */
+    /* The latest report of the replica with the highest offset. `keys` is 0 unless it shows that
+     * clients have deleted keys since `seen`. */
     struct later_count {
         int64_t offset, keys, expires;
     } later;
@@ -96,7 +97,7 @@ static bool lost_keys_has_followed(
     return lost_keys_may_have_deleted(had, shared, figures);
 }
 
-/* A replica shows what clients have deleted between the last answer of its primary and its end.
+/* A replica shows what clients have deleted after its primary last answered.
  * An empty one proves nothing: it may have begun a full sync. */
 static void lost_keys_follow_deletions(
     const struct model *model, const struct model_shard *shard, struct model_shard_keys *had)

@@ -102,11 +102,10 @@ static void step_atomic_fail(struct operation *operation, bool target_answers)
         text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s%s",
             format_slots(&atomic->batch).text, source,
             atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source",
-            was_closed
-                ? " The target may have been restarted or have run out of memory, or the source's "
-                  "masteruser may not be "
-                  "allowed to write all keys there; --move-method keys doesn't need that user"
-                : "");
+            was_closed ? " The target may have restarted or run out of memory, or the source's "
+                         "masteruser may lack write access to some keys there; --move-method keys "
+                         "doesn't need that user"
+                       : "");
         move->failing = true;
         move->failed_at = atomic->failure == ATOMIC_AT_TARGET ? move->target : move->source;
     }

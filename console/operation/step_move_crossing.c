@@ -367,7 +367,8 @@ static void step_crossing_write_tool(
         step_crossing_write_found(operation, node, "connected from", tool->address);
     else
         snprintf(crossing->found, sizeof crossing->found,
-            "another program is moving slots (connected to %s from %.*s), and a node that exports "
+            "another program is moving slots (it is connected to %s from %.*s). A node that "
+            "exports "
             "slots while it imports others can lose keys",
             step_node_name(operation, node), BYTES_SHOWN(tool->address, 100));
 }

@@ -186,10 +186,10 @@ void replicas_note_shutdown(enum replicas_unsaved unsaved)
     pthread_mutex_unlock(&mutex);
 }
 
-/* Whether a shutdown leaves the replica its own writes; the operator may be stopping this node to
+/* Whether a shutdown must not overwrite the replica's writes; the operator may be stopping this node to
  * protect them. They are overwritten only if writes of this node would otherwise end with the
  * process. The mutex is held. */
-static bool replicas_spares_writes(const struct replica *replica)
+static bool replicas_protects_data(const struct replica *replica)
 {
     return replica->has_other_writes &&
            (replicas.unsaved == REPLICAS_ALL_SAVED ||
@@ -201,9 +201,9 @@ static bool replicas_spares_writes(const struct replica *replica)
 static bool replicas_withholds_snapshot(const struct replica *replica)
 {
     if (!replica->is_snapshot_channel)
-        return replicas_spares_writes(replica);
+        return replicas_protects_data(replica);
     for (const struct replica *other = replicas.first; other; other = other->next)
-        if (replicas_spares_writes(other) && other->port == replica->port &&
+        if (replicas_protects_data(other) && other->port == replica->port &&
             strcmp(other->ip, replica->ip) == 0)
             return true;
     return false;
@@ -468,7 +468,7 @@ void replicas_log_lagging(void)
         if (replica->state != REPLICA_ONLINE) {
             log_write(LOG_WARNING, "Lagging replica %s:%d: %s", replica->ip, replica->port,
                 replica->state == REPLICA_WAITING && replicas_withholds_snapshot(replica)
-                    ? "it gets no snapshot, because it may have writes that this node lacks"
+                    ? "its full resynchronization was skipped, because it may have newer data"
                     : "it has not finished its full resynchronization");
             continue;
         }
