@@ -269,7 +269,7 @@ Test(atomic_peers, slots_move_between_slotd_and_valkey, LONG_TEST)
     node_expect(valkey, "OK", "ACL SETUSER reader on >secret +@all -@write");
     node_expect(slotd, "OK", "CONFIG SET masteruser reader masterauth secret");
     cr_expect_eq(reshard(slotd, valkey, "0-99"), 1);
-    cr_expect(slotctl_printed("masteruser may not be allowed"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("masteruser may lack write access"), "%s", slotctl_output);
 
     node_expect(slotd, "50000000", "SETRANGE {j} 49999999 x"); /* slot 3564 */
     node_expect(valkey, "OK", "CONFIG SET maxmemory 30mb");

@@ -531,7 +531,11 @@ Test(move_counts, a_move_whose_source_fails_over_warns_that_redis_may_be_down, L
     slotctl_wait_clean(cluster);
     start_move(slotctl_add_ballast(cluster, 0));
     wait_until(30000, node_integer(target, "DBSIZE") > 300);
-    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    kill(pid, SIGSTOP);
+    /* Redis abandons a manual failover after five seconds, and doesn't repeat it. */
+    do
+        node_text(successor, "CLUSTER FAILOVER");
+    while (!wait_at_most(6000, node_has_role(cluster->nodes[0], "slave")));
     finish_move();
     cr_expect(slotctl_printed("may refuse all commands"), "%s", slotctl_output);
 }
