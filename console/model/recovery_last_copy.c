@@ -89,6 +89,21 @@ bool recovery_is_refilled(const struct model_node *primary, const struct model_n
     return primary->figures.keys > 0 && recovery_came_back_empty(primary, replica);
 }
 
+/* Whether the primary has just restarted from an RDB file that is older than its promotion, such as
+ * that of its full sync. That file has the previous replication ID, or none. */
+static bool recovery_has_loaded_earlier_history(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    enum { RESTART_S = 60 }; /* a replica that left earlier may have missed deletions */
+    return primary->aof == MODEL_AOF_OFF && primary->loaded_keys > 0 &&
+           primary->loaded_keys < replica->keys - replica->expires &&
+           strcmp(primary->replid2, replica->replid) != 0 && replica->second_offset > 0 &&
+           primary->second_offset <= replica->second_offset &&
+           replica->offset >= replica->second_offset && replica->link_down_for >= 0 &&
+           replica->link_down_for <= primary->uptime + RESTART_S &&
+           recovery_was_restarted(primary, replica);
+}
+
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows where in the stream the file that it has loaded
  * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
@@ -105,6 +120,7 @@ static bool recovery_has_gone_back(
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
     return recovery_reports_lost_writes(replica) ||
+           recovery_has_loaded_earlier_history(primary, replica) ||
            recovery_count_beyond_aof(primary_node, replica->replid, replica->offset) > 0 ||
            (missed > 0 && was_restarted && (missed % HEARTBEAT_BYTES != 0 || had_fewer));
 }

@@ -6,6 +6,7 @@
 #include "common/text.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
 
@@ -150,6 +151,8 @@ static bool step_guard_is_repeated(const struct operation *operation)
 /* refusal: NULL if the step may run. */
 static void step_guard_end(struct operation *operation, const char *refusal)
 {
+    if (refusal != NULL) /* a replica with a last copy may synchronize at any moment */
+        last_seen_update(operation->options.model, false);
     if (step_guard_is_repeated(operation))
         operation->guard.on_decided(operation, refusal);
     else if (refusal != NULL)

@@ -1112,3 +1112,27 @@ Test(loss_reports, a_restart_with_only_imported_keys_is_no_loss, CASE_TEST)
     node_restart(target);
     cr_expect(strstr(node_text(target, "INFO"), "loaded_from:aof"));
 }
+
+/* The new primary's only file is that of its full sync, which has the previous replication ID. */
+Test(loss_reports, a_last_copy_that_stops_an_operation_is_remembered, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *former = cluster->nodes[0], *primary = cluster->nodes[1];
+    cluster_fill(cluster, "old", KEYS);
+    wait_until(20000, node_in_sync(primary, former));
+    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(former, "slave") && node_in_sync(former, primary));
+    slotctl_hold(scratch_printf("-p %d remove %d", node_port(primary), node_port(former)));
+    cluster_fill(cluster, "new", 200);
+    wait_until(20000, node_in_sync(former, primary));
+    node_expect(former, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_kill(primary);
+    node_restart(primary);
+    cr_expect(slotctl_release() == 1 && slotctl_printed("has only 900"), "%s", slotctl_output);
+    node_expect(primary, "OK", "ACL SETUSER nobody on >wrong +@all");
+    wait_until(20000, node_integer(former, "DBSIZE") == KEYS && node_in_sync(former, primary));
+    slotctl("-p %d check", node_port(primary));
+    cr_expect(slotctl_printed("with an older RDB file"), "%s", slotctl_output);
+}
