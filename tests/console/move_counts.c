@@ -1,4 +1,5 @@
 /* A move that ends early still compares the keys that it has sent with those that have arrived. */
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -538,6 +539,36 @@ Test(move_counts, a_move_whose_source_fails_over_warns_that_redis_may_be_down, L
     while (!wait_at_most(6000, node_has_role(cluster->nodes[0], "slave")));
     finish_move();
     cr_expect(slotctl_printed("may refuse all commands"), "%s", slotctl_output);
+}
+
+/* Returns whether a loss is reported. */
+static bool fail_over_during_repair(const char *server)
+{
+    setenv("SERVER", server, 1);
+    struct cluster *cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *owner = cluster->nodes[0], *holder = cluster->nodes[1],
+                *successor = cluster_replica_of(cluster, holder);
+    const char *seed = scratch_printf("-p %d", node_port(owner));
+    cluster_fill(cluster, "{06S}", 30); /* these must not hide the loss */
+    for (int i = 0; i < 20; i++)
+        leave_key(holder, owner, scratch_printf("{06S}left%d", i), "value");
+    wait_until(20000, node_in_sync(successor, holder));
+    slotctl_hold(scratch_printf("%s fix keys-elsewhere", seed));
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(holder, "slave") && cluster_is_healthy(cluster));
+    cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
+    return slotctl_finds(seed, "keys-lost", "warning", "20 keys may be lost");
+}
+
+Test(move_counts, keys_that_a_failover_deletes_during_their_repair_are_reported, LONG_TEST)
+{
+    cr_expect(fail_over_during_repair(node_find_peer("valkey")), "%s", slotctl_output);
+}
+
+Test(move_counts, keys_that_survive_a_failover_during_their_repair_are_no_loss, LONG_TEST)
+{
+    cr_expect_not(fail_over_during_repair("redis-server"), "%s", slotctl_output);
+    cr_expect(slotctl_found("keys-elsewhere", "warning", NULL, "20 keys"), "%s", slotctl_output);
 }
 
 static void a_value_that_is_too_large_for_the_target_is_explained(void)
