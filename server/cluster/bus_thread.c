@@ -60,6 +60,7 @@ static struct {
     struct node_id primary_id;
     enum primary_data primary_data;
     uint64_t primary_link; /* the last inbound link of a primary that the hooks were told of */
+    bool has_stranger;     /* they were told that another node has the primary's address */
     bool must_empty;       /* not all keys are deleted yet; no slot is served until then */
     int64_t pause_until;   /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;        /* clients are not served: see bus_thread_watch_workers */
@@ -163,6 +164,10 @@ static bool bus_thread_is_deposed(void)
 static void bus_thread_report_primary_link(const struct cluster_view *view)
 {
     uint16_t primary = view->nodes[view->myself].primary;
+    bool has_stranger = primary != CLUSTER_NO_NODE && view->nodes[primary].flags & NODE_NO_ADDRESS;
+    if (has_stranger && !bus_thread.has_stranger)
+        bus_thread.hooks->primary_connected(0);
+    bus_thread.has_stranger = has_stranger;
     for (size_t i = 0; primary != CLUSTER_NO_NODE && i < view->link_count; i++) {
         const struct cluster_view_link *link = &view->links[i];
         if (link->node != primary || !link->inbound || link->link == bus_thread.primary_link)

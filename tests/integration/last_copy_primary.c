@@ -590,7 +590,7 @@ Test(last_copy_primary, primary_that_has_lost_its_whole_disk_is_replaced, CASE_T
 
 /* A host that is reset closes no connection. Here the next retransmission, which may be far in the
  * future, never reveals that: the answer to it is dropped. */
-Test(last_copy_primary, primary_whose_host_was_reset_is_replaced, VARIANT_TEST)
+static void reset_host_of_primary(bool loses_disk)
 {
     hosts_create();
     struct cluster *cluster = hosts_start_cluster(
@@ -610,9 +610,21 @@ Test(last_copy_primary, primary_whose_host_was_reset_is_replaced, VARIANT_TEST)
                                 "ip rule add pref 5 iif right ipproto tcp dport %ld blackhole",
                      port));
     hosts_reboot_first();
+    if (loses_disk)
+        cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
     node_launch(hosts_node(cluster, 0));
     wait_until(20000, node_has_role(hosts_node(cluster, 3), "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
+}
+
+Test(last_copy_primary, primary_whose_host_was_reset_is_replaced, VARIANT_TEST)
+{
+    reset_host_of_primary(false);
+}
+
+Test(last_copy_primary, primary_whose_host_returns_with_an_empty_disk_is_replaced, LONG_TEST)
+{
+    reset_host_of_primary(true);
 }
 
 /* Without a majority no replica can take over. When the primaries are back, there is one. */
