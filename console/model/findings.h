@@ -14,6 +14,8 @@
 enum { FINDINGS_BRIEF_MS = 5500 };
 /* A finding that is absent for at most this long may be flapping. */
 enum { FINDINGS_GAP_MS = 2500 };
+/* Nodes that have just started or joined need this long to connect to all others. */
+enum { FINDINGS_GOSSIP_MS = 5000 };
 
 struct findings {
     /* Owned. The most serious come first, each followed by the findings that it causes. The items

@@ -8,7 +8,6 @@
 
 enum {
     SUSPECTED_MS = 2000,    /* a pfail that clears by itself is ignored */
-    GOSSIP_MS = 5000,       /* new nodes need time to become known to all */
     GOSSIP_SLACK_MS = 1000, /* gossip reports pong times in whole seconds */
 };
 
@@ -401,21 +400,21 @@ static void findings_find_equal_epochs(
 }
 
 const struct finding_row findings_of_gossip[] = {
-    { "wrong-address", FINDING_WARNING, GOSSIP_MS, findings_find_wrong_addresses,
+    { "wrong-address", FINDING_WARNING, FINDINGS_GOSSIP_MS, findings_find_wrong_addresses,
         "redirects to this node fail, unless only its bus port is wrong", FINDING_IN_GOSSIP },
     { "no-hostname", FINDING_WARNING, 0, findings_find_missing_hostnames,
         "redirects to these nodes fail", FINDING_AT_NODE },
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
         "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
-    { "node-forgotten", FINDING_WARNING, GOSSIP_MS, findings_find_forgotten,
+    { "node-forgotten", FINDING_WARNING, FINDINGS_GOSSIP_MS, findings_find_forgotten,
         "other nodes don't redirect them to its slots, if it has any; its topology is out of date",
         FINDING_IN_GOSSIP },
-    { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,
+    { "cluster-state-fail", FINDING_PROBLEM, FINDINGS_GOSSIP_MS, findings_find_refusing_state,
         "this node replies with CLUSTERDOWN; with cluster-allow-reads-when-down, reads work",
         FINDING_IN_GOSSIP },
-    { "node-unknown", FINDING_WARNING, GOSSIP_MS, findings_find_strangers,
+    { "node-unknown", FINDING_WARNING, FINDINGS_GOSSIP_MS, findings_find_strangers,
         "nothing, unless they ask these nodes for the topology", FINDING_IN_GOSSIP },
-    { "equal-epochs", FINDING_WARNING, GOSSIP_MS, findings_find_equal_epochs,
+    { "equal-epochs", FINDING_WARNING, FINDINGS_GOSSIP_MS, findings_find_equal_epochs,
         "nothing yet, but nodes may later disagree about slot owners", FINDING_IN_GOSSIP },
     { "node-alone", FINDING_PROBLEM, 0, findings_find_alone,
         "this node replies to all commands with CLUSTERDOWN", FINDING_AT_NODE },

@@ -5,8 +5,6 @@
 #include "console/model/model.h"
 #include "console/model/recovery_backup.h"
 
-enum { GOSSIP_MS = 5000 }; /* nodes that start together need time to connect */
-
 /* Whether this node has never been reached, although the node that answers has a link to it. */
 static bool findings_is_out_of_reach(const struct model *model, int from, int about)
 {
@@ -84,12 +82,11 @@ static bool findings_is_isolated(const struct model *model, int index)
 {
     int64_t age;
     if (index == MODEL_NOBODY || !model->nodes[index]->member ||
-        model->nodes[index]->contact != MODEL_ANSWERED)
+        model->nodes[index]->contact != MODEL_ANSWERED || model_is_reached(model, index))
         return false;
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED &&
-            (model_opinion(model, i, index, &age) == MODEL_THINKS_OK ||
-                model_opinion(model, index, i, &age) == MODEL_THINKS_OK))
+            model_opinion(model, index, i, &age) == MODEL_THINKS_OK)
             return false;
     return true;
 }
@@ -165,7 +162,7 @@ static void findings_find_not_asked(
 const struct finding_row findings_of_reach[] = {
     { "nodes-not-asked", FINDING_WARNING, 0, findings_find_not_asked,
         "nothing: the limit applies only to slotctl", FINDING_IN_GOSSIP },
-    { "addresses-changed", FINDING_PROBLEM, GOSSIP_MS, findings_find_changed_addresses,
+    { "addresses-changed", FINDING_PROBLEM, FINDINGS_GOSSIP_MS, findings_find_changed_addresses,
         "commands fail with CLUSTERDOWN or are redirected to the old addresses",
         FINDING_IN_GOSSIP },
     { "nodes-out-of-reach", FINDING_WARNING, 0, findings_find_out_of_reach,

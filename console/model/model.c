@@ -106,6 +106,16 @@ bool model_is_forgotten(const struct model *model, int about)
     return has_witness || (others > 1 && (!has_replica || knows_others));
 }
 
+bool model_is_reached(const struct model *model, int index)
+{
+    int64_t age;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            model_opinion(model, i, index, &age) == MODEL_THINKS_OK)
+            return true;
+    return false;
+}
+
 const char *model_opinion_text(enum model_opinion opinion)
 {
     static const char *const texts[] = {

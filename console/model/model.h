@@ -268,6 +268,8 @@ const struct model_view_line *model_find_line(const struct model *model, int fro
 /* What node `from` reports about node `about`. *pong_age: milliseconds from the last pong that it
  * got from the other node to its report; -1: not known. */
 enum model_opinion model_opinion(const struct model *model, int from, int about, int64_t *pong_age);
+/* Whether some node that answers reports a working link to this one. */
+bool model_is_reached(const struct model *model, int index);
 const char *model_opinion_text(enum model_opinion opinion); /* "ok", "pfail", ... */
 /* Whether other nodes answer, and none of them but its replicas knows this member of the
  * cluster. */

@@ -70,16 +70,6 @@ static bool members_is_forgotten(const struct model *model, const struct model_n
     return any;
 }
 
-static bool members_is_linked(const struct model *model, int index)
-{
-    int64_t age;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->contact == MODEL_ANSWERED &&
-            model_opinion(model, i, index, &age) == MODEL_THINKS_OK)
-            return true;
-    return false;
-}
-
 /* Whether the node may be running at an address that no other node knows. One that hangs has
  * accepted the connection, and one that only this host can't reach needs --map. */
 static bool members_is_unreachable(const struct model *model, int index)
@@ -87,7 +77,7 @@ static bool members_is_unreachable(const struct model *model, int index)
     return index != MODEL_NOBODY &&
            (model->nodes[index]->contact >= MODEL_NO_CONNECTION ||
                model->nodes[index]->address.port == 0) &&
-           !members_is_linked(model, index);
+           !model_is_reached(model, index);
 }
 
 /* A former target keeps its mark until it has slots or no keys: Redis 7.2 and later forget a node
@@ -109,7 +99,7 @@ static bool members_add(json_t *entry, const struct model *model, const struct m
     json_t *member = json_pack(
         "{s:s,s:I,s:b}", "address", address, "day", members_today(), "importing", importing);
     if (node->seed && node->contact == MODEL_ANSWERED && node->view.line_count > 1 &&
-        !members_is_linked(model, model_find_id(model, &node->id)))
+        !model_is_reached(model, model_find_id(model, &node->id)))
         json_object_set_new(member, "seed", json_string(address));
     else if (node->contact != MODEL_ANSWERED)
         json_object_set(member, "seed", json_object_get(before, "seed"));
