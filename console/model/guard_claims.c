@@ -6,12 +6,15 @@
 #include "common/text.h"
 
 /* Such nodes settle the matter without a MEET. During a reshard, they also appear to claim the same
- * slot whenever it moves between the polls of the two. */
-static bool guard_are_connected(const struct model *model, int one, int other)
+ * slot whenever it moves between the polls of the two. Valkey keeps reconnecting to a forgotten
+ * node, but drops it again before it has learned its config epoch. */
+static bool guard_are_connected(const struct model *model, int owner, int second)
 {
     int64_t age;
-    return model_opinion(model, one, other, &age) == MODEL_THINKS_OK &&
-           model_opinion(model, other, one, &age) == MODEL_THINKS_OK;
+    return model_opinion(model, owner, second, &age) == MODEL_THINKS_OK &&
+           model_opinion(model, second, owner, &age) == MODEL_THINKS_OK &&
+           (model_find_line(model, second, owner)->node->config_epoch != 0 ||
+               model->nodes[owner]->config_epoch == 0);
 }
 
 /* A node that has lost its nodes.conf claims the slots of the keys that it has loaded. plan_rejoin

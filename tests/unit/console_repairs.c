@@ -1137,6 +1137,27 @@ Test(console_repairs, a_move_onto_leftovers_is_finished_only_as_a_merge)
     plan_free(&plan);
 }
 
+/* Valkey lists a forgotten node as connected for a moment after each of its MEET messages. */
+Test(console_repairs, a_second_owner_that_has_not_heard_the_claim_meets_nobody)
+{
+    struct plan plan;
+    struct error error;
+    struct buffer text = { 0 };
+    fake_cluster_create(model, "0-5460", "5000-5460 10923-16383");
+    for (int n = 0; n < 3; n++)
+        buffer_printf(&text, "%s 127.0.0.1:%d@%d %smaster - 0 0 %d connected %s\n",
+            fake_cluster_id(n), 7001 + n, 17001 + n, n == 0 ? "myself," : "", n == 2 ? 0 : n + 1,
+            (const char *[]){ "0-5460", "5461-10922", "" }[n]);
+    cr_assert(
+        model_build_view(model, fake_cluster_find(model, 7001), buffer_bytes(&text), 1000, 0));
+    buffer_free(&text);
+    fake_cluster_update(model);
+    struct finding meeting = *fake_cluster_finding(model, "slots-claimed-twice");
+    meeting.repair = REPAIR_MEET;
+    expect_plan_refused(
+        plan_repair(model, &meeting, NULL, &plan, &error), &error, "slots-claimed-twice first");
+}
+
 /* With a new epoch, or when it meets others, a node may hear of the owner, and delete its keys. */
 Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
 {
