@@ -115,6 +115,7 @@ struct move_crossing {
     int64_t changed_at;  /* when `last` changed */
     bool told;
     uint64_t source_epoch; /* as the target last reported it; 0: it hasn't yet */
+    struct slot_set kept;  /* the slots that the target owned and wasn't migrating at that time */
     bool needs_full_check; /* set by step_crossing_invalidate, until a check finds nothing */
     bool is_full_check;    /* the current check began with that set, and reads CLIENT LIST */
     char error[200];       /* why the current check is incomplete, and where; empty: it isn't */
@@ -375,8 +376,8 @@ void step_crossing_repeat(struct operation *operation);
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
 /* Another move may have begun unseen: the result of the last check no longer counts. */
 void step_crossing_invalidate(struct move_crossing *crossing);
-/* Whether the source has a new config epoch in this view of the target, as after receiving a slot,
- * or a name was lost. If so, the next step_crossing_pass checks again. */
+/* Whether this view of the target shows that it gives up a slot, or that the source has a new config
+ * epoch, as after receiving one; or whether a name was lost. If so, the next step_crossing_pass checks again. */
 bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view);
 void step_crossing_free(struct move_crossing *crossing);
 

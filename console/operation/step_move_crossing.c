@@ -10,10 +10,10 @@
  * check. So the check is repeated when the target is importing the first slot: then other tools
  * refuse to begin, or are seen, and the slot can still be closed. It is repeated again when the
  * source is migrating that slot, and from then on before a slot is opened or gets its new owner, if
- * the last one is older than FRESH_MS or the source has a new epoch. A tool that moves one slot
- * after the other has none open in between; then its last command shows it. A tool that had passed
- * its own check earlier, and waited at a prompt, can still cause the loss of the slots that are
- * being closed.
+ * the last one is older than FRESH_MS, the source has a new epoch, or the target gives up a slot. A
+ * tool that moves one slot after the other has none open in between; then its last command shows
+ * it. A tool that had passed its own check earlier, and waited at a prompt, can still cause the
+ * loss of the slots that are being closed.
  *
  * A name is lost with its connection, and ignored if this process is suspended for long, so another
  * slotctl can begin unseen. Then the names are set again, and the check is repeated before any slot
@@ -669,13 +669,27 @@ void step_crossing_invalidate(struct move_crossing *crossing)
     crossing->clear_at = 0;
 }
 
+/* Whether the target has begun to migrate a slot, or has lost one, since its previous view. */
+static bool step_crossing_target_gives(
+    struct move_crossing *crossing, const struct model_view *view)
+{
+    struct slot_set kept = model_view_slots(view, &model_view_own(view)->id);
+    for (size_t i = 0; i < view->move_count; i++)
+        if (!view->moves[i].importing)
+            slot_set_remove(&kept, view->moves[i].slot);
+    bool gives = !slot_set_is_subset(&crossing->kept, &kept);
+    crossing->kept = kept;
+    return gives;
+}
+
 bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view)
 {
     struct move_crossing *crossing = &operation->move->crossing;
     const struct model_view_line *line =
         model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
     uint64_t epoch = line != NULL ? line->node->config_epoch : crossing->source_epoch;
-    if (crossing->source_epoch != 0 && epoch > crossing->source_epoch)
+    if (step_crossing_target_gives(crossing, view) ||
+        (crossing->source_epoch != 0 && epoch > crossing->source_epoch))
         step_crossing_invalidate(crossing);
     crossing->source_epoch = epoch;
     step_move_repeat_name(operation);

@@ -524,6 +524,34 @@ Test(console_at_once, a_move_checks_for_others_again_after_a_reconnection, CASE_
     cr_expect_eq(node_integer(b, "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+static int count_own_slots_from_zero(struct node *node)
+{
+    const char *range = strstr(cluster_nodes_line(node, node), " 0-");
+    return range != NULL ? atoi(range + 3) + 1 : 0;
+}
+
+/* Each slot that the target takes from then on could delete the keys of one that it has given. */
+Test(console_at_once, a_move_pauses_as_soon_as_its_target_gives_a_slot, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(07, 3, 0, "");
+    struct node *b = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 0-4999 --yes", node_port(b), node_port(b)));
+    wait_until(LIMIT_MS, count_own_slots_from_zero(b) > 100);
+    kill(pid, SIGSTOP);
+    node_expect(b, "OK", "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(cluster->nodes[2]));
+    int before = count_own_slots_from_zero(b);
+    kill(pid, SIGCONT);
+    wait_until(LIMIT_MS,
+        strcmp(node_text(b, "CLUSTER SETSLOT 6000 MIGRATING %s", node_id(cluster->nodes[2])),
+            "OK") == 0 &&
+            strstr(file_read(output, NULL), "waiting: "));
+    cr_expect_leq(count_own_slots_from_zero(b) - before, 16); /* 8 slots move at a time */
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+}
+
 /* The other move has begun on a connection that is newer than this one. */
 Test(console_at_once, a_move_that_has_waited_yields_to_one_that_has_begun, CASE_TEST)
 {
