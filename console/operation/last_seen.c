@@ -589,14 +589,14 @@ void last_seen_save_abandoned(
     last_seen_merge(model, true, &loss);
 }
 
-void last_seen_save_takeover(struct model *model, const struct node_id *id, const char *name,
-    const char *primary, int64_t keys)
+void last_seen_save_warning(
+    struct model *model, const struct node_id *node, const char *format, ...)
 {
-    struct model_event loss = lost_keys_event(id, client_wall_clock(), false);
-    struct format count;
-    text_print(loss.text, sizeof loss.text,
-        "keys may be lost: %s took over with %s, but was not in sync with %s", name,
-        format_keys(&count, keys), primary);
+    struct model_event loss = lost_keys_event(node, client_wall_clock(), false);
+    va_list args;
+    va_start(args, format);
+    text_vprint(loss.text, sizeof loss.text, format, args);
+    va_end(args);
     last_seen_merge(model, true, &loss);
 }
 

@@ -27,10 +27,9 @@ bool last_seen_save_move_loss(
  * their number is extrapolated from other slots, and the report is only a warning. */
 void last_seen_save_abandoned(
     struct model *model, const struct slot_set *slots, int64_t keys, bool were_seen);
-/* Adds a warning that an outdated replica has replaced a primary that may have had other keys. `id`,
- * `name` and `keys` describe the replica, and `primary` is the old primary's name. */
-void last_seen_save_takeover(struct model *model, const struct node_id *id, const char *name,
-    const char *primary, int64_t keys);
+/* The same for a possible loss in the shard of this node. */
+void last_seen_save_warning(struct model *model, const struct node_id *node, const char *format,
+    ...) __attribute__((format(printf, 3, 4)));
 /* How many keys without an expiry the former members of the cluster had when they were last seen
  * with some of these slots. Reads the file. */
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);

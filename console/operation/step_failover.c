@@ -111,10 +111,12 @@ static void step_failover_save_loss(struct operation *operation)
         operation->plan.accepts_loss && step->peer_lost && step->copy != RECOVERY_FULL_COPY &&
         old != NULL && old->figures_at == 0 &&
         old->last_seen.keys - step->node_keys <= MAX(FEW, old->last_seen.keys / FEW_OF);
+    struct format keys;
     if (is_uncounted || step->peer_has_new_writes)
-        last_seen_save_takeover(operation->options.model, &operation->plan.nodes[step->node].id,
-            step_node_name(operation, step->node), step_node_name(operation, step->peer),
-            step->node_keys);
+        last_seen_save_warning(operation->options.model, &operation->plan.nodes[step->node].id,
+            "keys may be lost: %s took over with %s, but was not in sync with %s",
+            step_node_name(operation, step->node), format_keys(&keys, step->node_keys),
+            step_node_name(operation, step->peer));
 }
 
 static void step_failover_on_promoted(struct operation *operation)

@@ -3,6 +3,7 @@
  * before it reports success. */
 #include "console/client/client.h"
 #include "console/model/model.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/step.h"
 
 enum { LOOK_MS = 5, SILENCE_MS = 6000 /* a node may only be busy, or have closed a connection */ };
@@ -43,6 +44,19 @@ static const struct plan_step *step_finish_find_resync(const struct plan *plan)
                : NULL;
 }
 
+/* Writes between the promotion and the restart can't be counted, so the restart itself is reported.
+ * A replica of slotd would have taken over with them, or have saved them. */
+static void step_finish_save_loss(struct operation *operation, const struct plan_step *failover)
+{
+    const struct model_node *node = step_node_in_model(operation, failover->node);
+    if (step_finish_find_restart(operation, failover->node) != NULL && !model_node_is_slotd(node) &&
+        node->figures.aof == MODEL_AOF_OFF)
+        last_seen_save_warning(operation->options.model, &node->id,
+            "writes may be lost: %s was restarted just after it had taken over, and has no "
+            "append-only file",
+            step_node_name(operation, failover->node));
+}
+
 static void step_finish_poll(struct operation *operation);
 
 static void step_finish_decide(struct operation *operation)
@@ -64,6 +78,8 @@ static void step_finish_decide(struct operation *operation)
         node = plan->steps[i].node;
         fault = step_finish_find_fault(operation, &plan->steps[i]);
     }
+    if (failover != NULL)
+        step_finish_save_loss(operation, failover);
     if (fault == NULL)
         step_end_succeeded(operation);
     else if (fault == step_finish_silent && !operation->cancelling &&
