@@ -13,6 +13,7 @@
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/strays_seen.h"
 #include <unistd.h>
 
 enum {
@@ -130,6 +131,10 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
         cli_findings_merge_again(cli, model);
     client_run_until(
         cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : FINDINGS_BRIEF_MS);
+    unsigned losses = model->log.loss_count;
+    strays_seen_update(model);
+    if (model->log.loss_count > losses)
+        cli_findings_merge_again(cli, model);
     return model;
 }
 

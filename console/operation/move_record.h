@@ -41,7 +41,6 @@ struct move_record {
     struct move_stats before[MOVE_ENDS];
     uint64_t source_epoch;          /* its config epoch when the move began */
     int64_t moved_at, target_saves; /* as in struct model_move */
-    int64_t strays; /* keys that a repair has yet to move, in slots that the source doesn't own */
     struct move_status status;
     uint32_t keys[SLOT_COUNT]; /* that the source had; 0 if the slot hasn't begun to move */
 };

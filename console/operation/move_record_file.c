@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FORMAT = 0x4d4f5605, KEPT_SECONDS = 30 * 24 * 3600 };
+enum { FORMAT = 0x4d4f5604, KEPT_SECONDS = 30 * 24 * 3600 };
 
 static const char move_record_folder[] = "moves";
 

@@ -6,9 +6,6 @@
  *   3. Count all slots on the primaries involved, because a failover can leave keys behind.
  *   4. Poll again. The counts prove a loss only if no slot or key has moved since step 1.
  *
- * If a repair of misplaced keys has ended early, and their node has been restarted or replaced, the
- * keys that were left are counted first: no client can have deleted them.
- *
  * The record of a drain is kept until the drain is over, with the counts of its last comparison.
  * It is compared again before the last slot leaves, and whenever its target has changed. Any record
  * is also kept until its target has saved (move_unsaved.h). */
@@ -318,6 +315,20 @@ static bool move_recount_is_involved(const struct move_recount *recount, int ind
     return false;
 }
 
+/* Redis hides the keys of other nodes' slots that it has loaded from an append-only file, and while it imports any slot,
+ * they can't be counted. */
+static bool move_recount_source_may_hide_keys(const struct move_recount *recount)
+{
+    int index = move_recount_find(recount, MOVE_SOURCE);
+    const struct model_node *source = index != MODEL_NOBODY ? recount->model->nodes[index] : NULL;
+    bool is_importing = false;
+    for (size_t i = 0; source != NULL && i < source->view.move_count; i++)
+        is_importing |= source->view.moves[i].importing;
+    return is_importing && model_node_may_hide_keys(source) &&
+           source->figures.aof != MODEL_AOF_OFF &&
+           strcmp(source->run_id, recount->record.before[MOVE_SOURCE].run_id) != 0;
+}
+
 /* Whether the missing keys may be in a place that wasn't counted. */
 static bool move_recount_is_incomplete(const struct move_recount *recount)
 {
@@ -335,6 +346,7 @@ static bool move_recount_is_incomplete(const struct move_recount *recount)
                 (open_slots_has(model, s) && model->slot_keys[s] != recount->slot_keys[s])))
             return true;
     return recount->reorderings != model->reorderings ||
+           move_recount_source_may_hide_keys(recount) ||
            interrupted_find_lost_target(model).operation != 0;
 }
 
@@ -410,8 +422,7 @@ static void move_recount_on_all_keys(void *context, unsigned failed)
         move_recount_poll(recount, move_recount_conclude);
 }
 
-static void move_recount_count_all(
-    struct move_recount *recount, void (*done)(void *context, unsigned failed))
+static void move_recount_count_all(struct move_recount *recount)
 {
     struct model *model = recount->model;
     int *primaries = memory_alloc(model->node_count * sizeof *primaries);
@@ -420,7 +431,8 @@ static void move_recount_count_all(
         if (move_recount_is_involved(recount, i))
             primaries[count++] = i;
     recount->counted_at = client_now();
-    recount->count = model_key_count_start_at(model, primaries, count, done, recount);
+    recount->count =
+        model_key_count_start_at(model, primaries, count, move_recount_on_all_keys, recount);
     free(primaries);
 }
 
@@ -485,7 +497,7 @@ static void move_recount_ask_stats(struct move_recount *recount)
     if (move_recount_judge(recount, NULL) == MOVE_EXPLAINED)
         move_recount_end_complete(recount);
     else
-        move_recount_count_all(recount, move_recount_on_all_keys);
+        move_recount_count_all(recount);
 }
 
 static void move_recount_on_keys(void *context, unsigned failed)
@@ -513,72 +525,9 @@ static void move_recount_on_keys(void *context, unsigned failed)
         move_recount_postpone(recount);
 }
 
-static void move_recount_count(struct move_recount *recount);
-
-static void move_recount_forget_strays(struct move_recount *recount)
-{
-    recount->record.strays = 0;
-    move_record_save_header(recount->file, &recount->record);
-    move_recount_count(recount);
-}
-
-/* Some may have expired, so only the loss of most is reported. */
-static void move_recount_on_strays(void *context, unsigned failed)
-{
-    struct move_recount *recount = context;
-    const struct model *model = recount->model;
-    const struct move_record *record = &recount->record;
-    int64_t found = 0;
-    recount->count = NULL;
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        if (!move_recount_is_involved(recount, i))
-            continue;
-        failed += node->hidden_keys_unknown || node->figures.loading;
-        found += node->hidden_keys;
-        for (size_t k = 0; k < node->stray_count; k++)
-            found += slot_set_has(&node->slots, node->strays[k].slot) ? 0 : node->strays[k].keys;
-    }
-    if (2 * found >= record->strays) {
-        move_recount_forget_strays(recount);
-    } else if (failed > 0 || recount->reorderings != model->reorderings) {
-        move_recount_postpone(recount);
-    } else {
-        struct format keys;
-        struct error text;
-        error_set(&text,
-            "%s may be lost: %s had them in slots that it didn't own, and was restarted or "
-            "replaced before a repair had moved them",
-            format_keys(&keys, record->strays - found), record->names[MOVE_SOURCE]);
-        move_recount_end_with_loss(recount, false, &text);
-    }
-}
-
-static void move_recount_count_strays(struct move_recount *recount)
-{
-    const struct model *model = recount->model;
-    int index = move_recount_find(recount, MOVE_SOURCE);
-    const struct model_node *source = index != MODEL_NOBODY ? model->nodes[index] : NULL;
-    int primary = source != NULL ? plan_primary_of(model, index) : MODEL_NOBODY;
-    recount->reorderings = model->reorderings;
-    recount->shortfall = (struct move_shortfall){ 0 };
-    if (primary != MODEL_NOBODY &&
-        (!finding_has_figures(model->nodes[primary]) || model->nodes[primary]->replica))
-        move_recount_postpone(recount);
-    else if (source != NULL && !source->replica &&
-             strcmp(source->run_id, recount->record.before[MOVE_SOURCE].run_id) == 0)
-        move_recount_forget_strays(recount);
-    else
-        move_recount_count_all(recount, move_recount_on_strays);
-}
-
 static void move_recount_count(struct move_recount *recount)
 {
     struct slot_set slots = { { 0 } };
-    if (recount->record.strays > 0 && !move_recount_has_source(recount)) {
-        move_recount_count_strays(recount);
-        return;
-    }
     if (move_recount_has_source(recount))
         move_recount_leave_out_staying(recount);
     if (recount->source.may_evict && !recount->record.may_evict) {

@@ -341,7 +341,6 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
-    step_count_init(operation);
     members_mark_importing(&operation->plan.nodes[move->target].id, true);
     step_libraries_copy(operation, step_move_wait_for_gossip);
 }

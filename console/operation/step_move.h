@@ -475,8 +475,6 @@ void step_move_log_conflicts(struct operation *operation);
 
 /* --- step_move_count.c --- */
 
-/* To be called when the step starts. */
-void step_count_init(struct operation *operation);
 /* To be called before the first key moves. */
 void step_count_begin(struct operation *operation);
 /* The source has listed this many keys for the next MIGRATE, and slot->last_keys is set. */
@@ -484,8 +482,6 @@ void step_count_listed(struct moving_slot *slot, size_t keys);
 /* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
  * the count. */
 void step_count_set(struct operation *operation, unsigned slot, int64_t keys);
-/* This many more keys of the slot have left the source with MIGRATE. */
-void step_count_add_moved(struct moving_slot *slot, unsigned keys);
 /* Notes in the record that keys have just arrived. */
 void step_count_note_progress(struct move_count *count);
 /* The slot has changed owner before this move could count its keys. That may have happened without

@@ -146,7 +146,8 @@ static void step_conflict_decide(struct moving_slot *slot)
         step_move_slot_replace(slot);
         return;
     }
-    step_count_add_moved(slot, slot->arrived);
+    slot->keys_moved += slot->arrived;
+    operation->whole->keys_done += slot->arrived;
     slot->arrived = 0;
     if (slot->differs)
         step_conflict_list_keys(slot);
@@ -501,10 +502,12 @@ static void step_conflict_on_exists(
         step_conflict_end_refused(slot);
         return;
     }
-    if (is_redirect || reply->integer == 0)
-        step_count_add_moved(slot, 1);
-    else if (slot->conflicts++ == 0)
+    if (is_redirect || reply->integer == 0) {
+        slot->keys_moved++;
+        operation->whole->keys_done++;
+    } else if (slot->conflicts++ == 0) {
         step_conflict_write_name(step_conflict_key(slot), NAME_LOGGED_BYTES, &slot->conflict);
+    }
     if (++slot->compared == slot->keys)
         step_conflict_end_refused(slot);
     else

@@ -20,7 +20,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 enum { WINDOW = 64, SOURCE_MS = 60000 /* the source may run a MIGRATE first */ };
 
@@ -44,20 +43,11 @@ void step_count_note_progress(struct move_count *count)
     }
 }
 
-void step_count_add_moved(struct moving_slot *slot, unsigned keys)
-{
-    struct move_count *count = &slot->operation->move->count;
-    slot->keys_moved += keys;
-    slot->operation->whole->keys_done += keys;
-    if (count->record.strays > 0) {
-        count->record.strays -= MIN(count->record.strays, keys);
-        move_record_save_header(count->file, &count->record);
-    }
-}
-
-static void step_count_create_record(struct operation *operation)
+static void step_count_save(struct operation *operation, unsigned slot, uint32_t keys)
 {
     struct move_count *count = &operation->move->count;
+    if (count->record.keys[slot] == keys)
+        return;
     if (!count->has_keys && (count->file = move_record_create(&count->record)) == NULL)
         step_log(operation,
             "warning: slotctl can't write to its state directory, so it can't compare the keys if "
@@ -65,14 +55,6 @@ static void step_count_create_record(struct operation *operation)
             "continue, because they may have the last copy of lost keys",
             count->record.names[MOVE_SOURCE]);
     count->has_keys = true;
-}
-
-static void step_count_save(struct operation *operation, unsigned slot, uint32_t keys)
-{
-    struct move_count *count = &operation->move->count;
-    if (count->record.keys[slot] == keys)
-        return;
-    step_count_create_record(operation);
     count->record.keys[slot] = keys;
     move_record_save_slot(count->file, &count->record, slot);
     step_count_note_progress(count);
@@ -307,19 +289,7 @@ static void step_count_ask_info(struct operation *operation, bool after)
             &stats[end], move_record_stats_command, MOVE_STATS_ARGC);
 }
 
-/* The keys of later steps are included, because these don't begin if this one fails. */
-static int64_t step_count_strays(const struct operation *operation)
-{
-    const struct plan *plan = &operation->plan;
-    const struct model_node *source = step_node_in_model(operation, operation->move->source);
-    int64_t keys = 0;
-    for (size_t i = operation->step; source != NULL && i < plan->step_count; i++)
-        if (plan->steps[i].left_behind && plan->steps[i].peer == operation->move->source)
-            keys += model_node_count_strays(source, plan->steps[i].slots);
-    return keys;
-}
-
-void step_count_init(struct operation *operation)
+void step_count_begin(struct operation *operation)
 {
     struct move_record *record = &operation->move->count.record;
     for (int end = 0; end < MOVE_ENDS; end++) {
@@ -328,17 +298,9 @@ void step_count_init(struct operation *operation)
         record->ids[end] = node->id;
         text_print(record->names[end], sizeof record->names[end], "%s", node->name);
     }
-    record->target_saves = -1;
-    record->strays = step_current(operation)->left_behind ? step_count_strays(operation) : 0;
-    if (record->strays > 0)
-        step_count_create_record(operation);
-}
-
-void step_count_begin(struct operation *operation)
-{
-    struct move_record *record = &operation->move->count.record;
     const struct model_node *source = step_node_in_model(operation, operation->move->source);
     record->source_epoch = source != NULL ? source->config_epoch : 0;
+    record->target_saves = -1;
     record->may_evict = plan_accepts_eviction(&operation->plan, operation->move->target);
     step_count_ask_info(operation, false);
 }
@@ -518,7 +480,6 @@ bool step_count_is_done(struct operation *operation)
         return true;
     if (!count->begun) {
         count->begun = true;
-        count->record.strays = 0; /* any others have expired */
         count->shortfall = (struct move_shortfall){ 0 };
         step_count_ask(operation);
     }

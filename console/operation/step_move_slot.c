@@ -292,7 +292,8 @@ static int step_slot_migrate_ms(const struct moving_slot *slot)
 static void step_slot_batch_done(struct moving_slot *slot, bool moved)
 {
     slot->failures = 0;
-    step_count_add_moved(slot, moved ? (unsigned)slot->keys : 0);
+    slot->keys_moved += moved ? (unsigned)slot->keys : 0;
+    slot->operation->whole->keys_done += moved ? (int64_t)slot->keys : 0;
     step_move_replicas_note(slot->operation);
     step_progress(slot->operation);
     step_move_repeat_name(slot->operation);

@@ -552,10 +552,13 @@ static bool fail_over_during_repair(const char *server)
     cluster_fill(cluster, "{06S}", 30); /* these must not hide the loss */
     for (int i = 0; i < 20; i++)
         leave_key(holder, owner, scratch_printf("{06S}left%d", i), "value");
-    wait_until(20000, node_in_sync(successor, holder));
+    for (int i = 0; i < 30; i++) /* nor must these, which survive because their slot is open */
+        leave_key(holder, owner, scratch_printf("{b}left%d", i), "value");
     slotctl_hold(scratch_printf("%s fix keys-elsewhere", seed));
+    node_expect(holder, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(owner));
+    wait_until(20000, node_in_sync(successor, holder));
     node_expect(successor, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_has_role(holder, "slave") && cluster_is_healthy(cluster));
+    wait_until(20000, node_in_sync(holder, successor) && cluster_agrees_on_owners(cluster));
     cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
     return slotctl_finds(seed, "keys-lost", "warning", "20 keys may be lost");
 }
@@ -568,7 +571,7 @@ Test(move_counts, keys_that_a_failover_deletes_during_their_repair_are_reported,
 Test(move_counts, keys_that_survive_a_failover_during_their_repair_are_no_loss, LONG_TEST)
 {
     cr_expect_not(fail_over_during_repair("redis-server"), "%s", slotctl_output);
-    cr_expect(slotctl_found("keys-elsewhere", "warning", NULL, "20 keys"), "%s", slotctl_output);
+    cr_expect(slotctl_found("keys-elsewhere", "warning", NULL, "50 keys"), "%s", slotctl_output);
 }
 
 static void a_value_that_is_too_large_for_the_target_is_explained(void)
