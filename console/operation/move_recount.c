@@ -315,8 +315,8 @@ static bool move_recount_is_involved(const struct move_recount *recount, int ind
     return false;
 }
 
-/* Redis hides the keys of other nodes' slots that it has loaded from an append-only file, and while it imports any slot,
- * they can't be counted. */
+/* Redis hides the keys of other nodes' slots that it has loaded from an append-only file. They
+ * can't be counted while it imports any slot. */
 static bool move_recount_source_may_hide_keys(const struct move_recount *recount)
 {
     int index = move_recount_find(recount, MOVE_SOURCE);

@@ -376,8 +376,9 @@ void step_crossing_repeat(struct operation *operation);
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
 /* Another move may have begun unseen: the result of the last check no longer counts. */
 void step_crossing_invalidate(struct move_crossing *crossing);
-/* Whether this view of the target shows that it gives up a slot, or that the source has a new config
- * epoch, as after receiving one; or whether a name was lost. If so, the next step_crossing_pass checks again. */
+/* Whether this view of the target shows that it gives up a slot, or that the source has a new
+ * config epoch, as after receiving one; or whether a name was lost. If so, the next
+ * step_crossing_pass checks again. */
 bool step_crossing_must_repeat(struct operation *operation, const struct model_view *view);
 void step_crossing_free(struct move_crossing *crossing);
 

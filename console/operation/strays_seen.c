@@ -193,7 +193,6 @@ void strays_seen_update(struct model *model)
         if (lost[i] > 0)
             last_seen_save_warning(model, &model->nodes[i]->id,
                 "%s may be lost: %s had them in slots that it didn't own, and they have been "
-                "missing since "
-                "a restart or failover",
+                "missing since a restart or failover",
                 format_keys(&keys, lost[i]), finding_node_name(model, i).text);
 }

@@ -1,5 +1,5 @@
-/* Remembers the keys that primaries have in slots that they don't own. Valkey deletes such keys in a
- * restart or failover, and Redis 8.6 in a restart. They are usually too few for last_seen.h to
+/* Remembers the keys that primaries have in slots that they don't own. Valkey deletes such keys in
+ * a restart or failover, and Redis 8.6 in a restart. They are usually too few for last_seen.h to
  * notice, and nothing else shows that they are gone. */
 #ifndef CONSOLE_OPERATION_STRAYS_SEEN_H
 #define CONSOLE_OPERATION_STRAYS_SEEN_H
@@ -8,7 +8,7 @@ struct model;
 
 /* Saves a loss (last_seen.h) for each node that was restarted or replaced, and whose misplaced keys
  * are neither in its shard nor with their owners. Then saves what the current findings say. All
- * keys must just have been counted. Does nothing if the state can't be written. */
+ * keys must just have been counted. Errors in writing the state are ignored. */
 void strays_seen_update(struct model *model);
 
 #endif
