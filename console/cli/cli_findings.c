@@ -125,6 +125,7 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
         cli_announce(cli, "%s", model_poll_monitor_notice);
     if (monitor)
         model_poll_monitor(model);
+    uint64_t counted_nodes = strays_seen_digest_nodes(model);
     cli_findings_count_keys(cli);
     cli_findings_merge_again(cli, model);
     if (!cli_findings_are_urgent(model) && ping_sample_take(model))
@@ -132,7 +133,8 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
     client_run_until(
         cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : FINDINGS_BRIEF_MS);
     unsigned losses = model->log.loss_count;
-    strays_seen_update(model);
+    if (strays_seen_digest_nodes(model) == counted_nodes)
+        strays_seen_update(model);
     if (model->log.loss_count > losses)
         cli_findings_merge_again(cli, model);
     return model;

@@ -1,6 +1,8 @@
 /* The file is an object with a `struct strays_seen` for each node ID. */
 #include "console/operation/strays_seen.h"
 
+#include "common/crc64.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
 #include "console/model/key_count.h"
@@ -19,7 +21,9 @@ struct strays_seen {
     json_int_t expires; /* the node's keys with an expiry, in all slots */
     json_int_t others;  /* what other nodes had in `slots`; -1: not known. Moved keys increase it */
     json_int_t second_offset; /* it changes if the node is demoted and promoted again */
-    const char *run_id;       /* belongs to the JSON value */
+    const char *run_id;       /* belongs to the JSON value, as do the next two */
+    const char *name;
+    json_t *shard; /* the IDs of the node and its replicas, any of which may be removed */
     struct slot_set slots;
 };
 
@@ -28,9 +32,10 @@ static bool strays_seen_parse(json_t *entry, struct strays_seen *seen)
     json_t *ranges, *range;
     size_t i;
     *seen = (struct strays_seen){ 0 };
-    if (json_unpack(entry, "{s:I,s:I,s:s,s:o,s:I,s:I,s:I}", "at", &seen->at, "second_offset",
-            &seen->second_offset, "run_id", &seen->run_id, "slots", &ranges, "keys", &seen->keys,
-            "expires", &seen->expires, "others", &seen->others) != 0)
+    if (json_unpack(entry, "{s:s,s:o,s:I,s:I,s:s,s:o,s:I,s:I,s:I}", "name", &seen->name, "shard",
+            &seen->shard, "at", &seen->at, "second_offset", &seen->second_offset, "run_id",
+            &seen->run_id, "slots", &ranges, "keys", &seen->keys, "expires", &seen->expires,
+            "others", &seen->others) != 0)
         return false;
     json_array_foreach(ranges, i, range)
     {
@@ -64,14 +69,18 @@ static struct slot_set strays_seen_find_slots(
     return slots;
 }
 
-/* The keys that the node has in these slots, whether or not it owns them. */
-static int64_t strays_seen_count(
+/* The keys that the node has in those of these slots that it owns. */
+static int64_t strays_seen_count_owned(
     const struct model *model, const struct model_node *node, const struct slot_set *slots)
 {
     struct slot_set own = *slots;
     slot_set_intersect(&own, &node->slots);
-    return node->hidden_keys + model_node_count_strays(node, slots) +
-           MAX(model_key_count_sum(model, &own), 0);
+    return MAX(model_key_count_sum(model, &own), 0);
+}
+
+static int64_t strays_seen_count_strays(const struct model_node *node, const struct slot_set *slots)
+{
+    return node->hidden_keys + model_node_count_strays(node, slots);
 }
 
 /* The keys that all other primaries have in these slots; -1: they haven't been counted. */
@@ -95,19 +104,39 @@ static bool strays_seen_is_counted(const struct model_node *node)
            !(model_node_may_hide_keys(node) && node->view.move_count > 0);
 }
 
-static void strays_seen_add(json_t *all, const struct model *model, const struct model_node *node)
+static bool strays_seen_deletes_if_promoted(const struct model *model, int index)
 {
+    return model_node_deletes_strays_if_promoted(model->nodes[index]);
+}
+
+static bool strays_seen_are_at_risk(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    return model_node_deletes_strays(node) || model_node_may_hide_keys(node) ||
+           model_find_replica(model, index, strays_seen_deletes_if_promoted) != MODEL_NOBODY;
+}
+
+static void strays_seen_add(json_t *all, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
     struct slot_set slots = strays_seen_find_slots(model, node);
-    if (slot_set_is_empty(&slots) || strays_seen_count(model, node, &slots) == 0)
+    if (slot_set_is_empty(&slots) || node->shard < 0 || !strays_seen_is_counted(node) ||
+        !strays_seen_are_at_risk(model, index) || json_object_get(all, node->id.text) != NULL)
         return;
-    json_t *ranges = json_array();
+    json_t *ranges = json_array(), *ids = json_pack("[s]", node->id.text);
     for (unsigned first = 0, last; slot_set_next_range(&slots, &first, &last); first = last + 1)
         json_array_append_new(ranges, json_pack("[ii]", (int)first, (int)last));
+    const struct model_shard *shard = &model->shards[node->shard];
+    for (unsigned m = 0; m < shard->member_count; m++)
+        json_array_append_new(ids, json_string(model->nodes[shard->members[m]]->id.text));
+    json_int_t keys =
+        strays_seen_count_strays(node, &slots) + strays_seen_count_owned(model, node, &slots);
     json_object_set_new(all, node->id.text,
-        json_pack("{s:I,s:I,s:s,s:o,s:I,s:I,s:I}", "at", (json_int_t)client_wall_clock(),
-            "second_offset", (json_int_t)node->figures.second_offset, "run_id", node->run_id,
-            "slots", ranges, "keys", (json_int_t)strays_seen_count(model, node, &slots), "expires",
-            (json_int_t)node->figures.expires, "others",
+        json_pack("{s:s,s:o,s:I,s:I,s:s,s:o,s:I,s:I,s:I}", "name",
+            finding_node_name(model, index).text, "shard", ids, "at",
+            (json_int_t)client_wall_clock(), "second_offset",
+            (json_int_t)node->figures.second_offset, "run_id", node->run_id, "slots", ranges,
+            "keys", keys, "expires", (json_int_t)node->figures.expires, "others",
             (json_int_t)strays_seen_count_others(model, node, &slots)));
 }
 
@@ -123,76 +152,104 @@ static bool strays_seen_is_reported(
     return false;
 }
 
+/* The current primary of the node's shard; NULL: there is none, or it is in another cluster. */
+static const struct model_node *strays_seen_find_primary(
+    const struct model *model, const struct strays_seen *seen)
+{
+    for (size_t i = 0; i < json_array_size(seen->shard); i++) {
+        const char *text = json_string_value(json_array_get(seen->shard, i));
+        struct node_id id;
+        int node = text != NULL && node_id_parse(bytes_of(text), &id) ? model_find_id(model, &id)
+                                                                      : MODEL_NOBODY;
+        int shard = node != MODEL_NOBODY ? model->nodes[node]->shard : -1;
+        if (shard >= 0 && model->shards[shard].primary != MODEL_NOBODY)
+            return model->nodes[model->shards[shard].primary];
+    }
+    return NULL;
+}
+
 /* Returns how many of the keys are lost, or -1 if that can't be told yet. */
 static int64_t strays_seen_count_lost(
-    const struct model *model, const struct strays_seen *seen, const struct model_node *holder)
+    const struct model *model, const struct strays_seen *seen, const struct model_node *primary)
 {
-    int index = holder->shard >= 0 ? model->shards[holder->shard].primary : MODEL_NOBODY;
-    if (index == MODEL_NOBODY || !strays_seen_is_counted(model->nodes[index]))
+    if (primary == NULL || !strays_seen_is_counted(primary))
         return -1;
-    const struct model_node *primary = model->nodes[index];
     if ((strcmp(primary->run_id, seen->run_id) == 0 &&
             primary->figures.second_offset == seen->second_offset) ||
-        slot_set_overlaps(&primary->slots, &seen->slots) ||
+        slot_set_is_subset(&seen->slots, &primary->slots) ||
         strays_seen_is_reported(model, seen, primary))
         return 0;
     int64_t others = strays_seen_count_others(model, primary, &seen->slots);
     if (others < 0)
         return -1;
+    others += strays_seen_count_owned(model, primary, &seen->slots);
     int64_t arrived = seen->others >= 0 && others > seen->others ? others - seen->others : 0;
-    int64_t missing = seen->keys - strays_seen_count(model, primary, &seen->slots) - arrived;
+    int64_t missing = seen->keys - strays_seen_count_strays(primary, &seen->slots) - arrived;
     return missing > MIN(seen->expires, seen->keys / 2) ? missing : 0;
 }
 
-/* Removes the node's entry unless it has to be compared again. Returns the keys that are lost. */
-static int64_t strays_seen_settle(
-    json_t *all, const struct model *model, const struct model_node *node)
+struct strays_seen_losses {
+    struct {
+        struct node_id primary;
+        struct finding_text text;
+    } items[MODEL_LOSSES_MAX];
+    unsigned count;
+};
+
+/* Returns whether the entry has to be compared again later. */
+static bool strays_seen_compare(
+    const struct model *model, json_t *entry, struct strays_seen_losses *losses)
 {
     struct strays_seen seen;
-    int64_t lost = strays_seen_parse(json_object_get(all, node->id.text), &seen)
-                       ? strays_seen_count_lost(model, &seen, node)
-                       : 0;
-    if (lost >= 0)
-        json_object_del(all, node->id.text);
-    return lost;
+    struct format keys;
+    if (!strays_seen_parse(entry, &seen))
+        return false;
+    const struct model_node *primary = strays_seen_find_primary(model, &seen);
+    int64_t lost = strays_seen_count_lost(model, &seen, primary);
+    if (lost <= 0 || losses->count == MODEL_LOSSES_MAX)
+        return lost != 0;
+    struct finding_text *text = &losses->items[losses->count].text;
+    losses->items[losses->count++].primary = primary->id;
+    text_print(text->text, sizeof text->text,
+        "%s may have been lost in a restart or failover, unless they had expired or been moved: %s "
+        "had them in slots that it didn't own",
+        format_keys(&keys, lost), seen.name);
+    return false;
 }
 
-static void strays_seen_remove_old(json_t *all)
+uint64_t strays_seen_digest_nodes(const struct model *model)
 {
-    struct strays_seen seen;
-    const char *key;
-    json_t *entry;
-    void *next;
-    json_object_foreach_safe(all, next, key, entry)
-    {
-        if (!strays_seen_parse(entry, &seen))
-            json_object_del(all, key);
+    uint64_t digest = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->replica)
+            digest ^=
+                crc64((uint64_t)node->figures.second_offset, node->run_id, strlen(node->run_id));
     }
+    return digest;
 }
 
 void strays_seen_update(struct model *model)
 {
-    int64_t lost[MODEL_NODES_MAX];
-    struct format keys;
+    struct strays_seen_losses losses = { .count = 0 };
     struct error error;
+    const char *key;
+    void *next;
     int lock;
     json_t *all = state_file_open(strays_seen_file, JSON_OBJECT, &lock, NULL);
-    json_t *before = json_copy(all);
-    strays_seen_remove_old(all);
-    for (size_t i = 0; i < model->node_count; i++) {
-        lost[i] = strays_seen_settle(all, model, model->nodes[i]);
-        if (lost[i] >= 0 && strays_seen_is_counted(model->nodes[i]))
-            strays_seen_add(all, model, model->nodes[i]);
+    json_t *before = json_copy(all), *entry;
+    json_object_foreach_safe(all, next, key, entry)
+    {
+        if (!strays_seen_compare(model, entry, &losses))
+            json_object_del(all, key);
     }
+    for (int i = 0; i < (int)model->node_count; i++)
+        strays_seen_add(all, model, i);
     if (lock >= 0 && !json_equal(all, before))
         state_file_write(strays_seen_file, all, &error);
     state_file_unlock(lock); /* saving a loss takes the same lock */
     json_decref(before);
     json_decref(all);
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (lost[i] > 0)
-            last_seen_save_warning(model, &model->nodes[i]->id,
-                "%s may be lost: %s had them in slots that it didn't own, and they have been "
-                "missing since a restart or failover",
-                format_keys(&keys, lost[i]), finding_node_name(model, i).text);
+    for (unsigned i = 0; i < losses.count; i++)
+        last_seen_save_warning(model, &losses.items[i].primary, "%s", losses.items[i].text.text);
 }

@@ -560,12 +560,30 @@ static bool fail_over_during_repair(const char *server)
     node_expect(successor, "OK", "CLUSTER FAILOVER");
     wait_until(20000, node_in_sync(holder, successor) && cluster_agrees_on_owners(cluster));
     cr_expect_eq(slotctl_release(), 1, "%s", slotctl_output);
-    return slotctl_finds(seed, "keys-lost", "warning", "20 keys may be lost");
+    return slotctl_finds(seed, "keys-lost", "warning", "20 keys may have been lost");
 }
 
 Test(move_counts, keys_that_a_failover_deletes_during_their_repair_are_reported, LONG_TEST)
 {
     cr_expect(fail_over_during_repair(node_find_peer("valkey")), "%s", slotctl_output);
+}
+
+Test(move_counts, misplaced_keys_of_a_removed_primary_are_reported, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "repl-diskless-sync-delay 0\n");
+    struct node *owner = cluster->nodes[0], *holder = cluster->nodes[1],
+                *successor = cluster_replica_of(cluster, holder);
+    const char *seed = scratch_printf("-p %d", node_port(owner));
+    leave_key(holder, owner, "{06S}left", "value");
+    leave_key(holder, owner, "{b}left", "value");
+    wait_until(20000, node_in_sync(successor, holder));
+    expect_found(node_port(owner), "keys-elsewhere", "warning", "2 keys");
+    node_expect(successor, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_in_sync(holder, successor) && cluster_is_healthy(cluster));
+    cr_assert_eq(slotctl("%s --yes remove %d", seed, node_port(holder)), 0, "%s", slotctl_output);
+    slotctl("%s --yes reshard --to %d --range 0", seed, node_port(successor));
+    cr_expect(slotctl_finds(seed, "keys-lost", "warning", "2 keys may"), "%s", slotctl_output);
 }
 
 Test(move_counts, keys_that_survive_a_failover_during_their_repair_are_no_loss, LONG_TEST)
