@@ -297,9 +297,14 @@ bool model_node_has_disk_error(const struct model_node *node)
     return node->figures.save_failed || node->figures.append_failed || node->figures.rewrite_failed;
 }
 
-bool model_node_deletes_strays(const struct model_node *node)
+bool model_node_is_valkey(const struct model_node *node)
 {
     return strncmp(node->figures.version, "valkey ", 7) == 0;
+}
+
+bool model_node_deletes_strays(const struct model_node *node)
+{
+    return model_node_is_valkey(node);
 }
 
 bool model_version_deletes_strays_if_promoted(const char *version)
@@ -314,7 +319,7 @@ bool model_node_deletes_strays_if_promoted(const struct model_node *node)
 
 bool model_node_may_misplace_keys(const struct model_node *node)
 {
-    return strncmp(node->figures.version, "valkey ", 7) == 0 &&
+    return model_node_is_valkey(node) &&
            (setting_number(&node->settings, SETTING_DATABASES, 1) > 1 ||
                model_node_has_databases(node));
 }

@@ -407,6 +407,7 @@ enum model_saving model_node_saving_at_restart(const struct model_node *node);
 int64_t model_node_count_connections(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
+bool model_node_is_valkey(const struct model_node *node);
 bool model_node_is_localhost(const char *host);
 /* The IP address that identifies its host: the announced one if that is known, because the user may
  * have named a node by another, such as 127.0.0.1. It belongs to the node. */

@@ -17,7 +17,8 @@ struct node_id;
 
 /* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
 void members_remember(const struct model *model);
-/* Records whether the node is importing slots, in case it is forgotten before the next poll. */
+/* Records whether the node is importing slots, or has keys in the slots of others for another
+ * reason, in case it is forgotten before the next poll. */
 void members_mark_importing(const struct node_id *id, bool importing);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);

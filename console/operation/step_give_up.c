@@ -2,10 +2,14 @@
  * first, it would delete their keys. SETSLOT NODE alone is refused if a node has keys of its slot,
  * so DELSLOTS comes first.
  *
- * Until the second command, the node has a slot without an owner, and may refuse all commands. That
- * is why each slot gets both at once. */
+ * Until the second command, the node has a slot without an owner, and may refuse all commands. So
+ * each slot gets both at once. But that takes seconds for thousands of slots, and Valkey can
+ * reconnect to the other claimant at any time, which then deletes its keys. So a Valkey node first
+ * drops all its claims. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
+#include "console/operation/members.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 
@@ -60,8 +64,43 @@ static void step_give_up_next(struct operation *operation)
         step_done(operation);
 }
 
+static void step_give_up_drop_range(struct operation *operation);
+
+/* After an error, the slots are still released one by one. */
+static void step_give_up_on_dropped(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (reply == NULL)
+        step_give_up_fail(operation, node, error);
+    else
+        step_give_up_drop_range(operation);
+}
+
+static void step_give_up_drop_range(struct operation *operation)
+{
+    unsigned last;
+    char from[16], to[16];
+    if (!slot_set_next_range(step_current(operation)->slots, &operation->next_slot, &last)) {
+        operation->next_slot = 0;
+        step_give_up_next(operation);
+        return;
+    }
+    snprintf(from, sizeof from, "%u", operation->next_slot);
+    snprintf(to, sizeof to, "%u", last);
+    operation->next_slot = last + 1;
+    step_ask_words(operation, step_current(operation)->node, step_give_up_on_dropped, NULL,
+        "CLUSTER", "DELSLOTSRANGE", from, to, NULL);
+}
+
 void step_give_up(struct operation *operation)
 {
+    int node = step_current(operation)->node;
+    const struct model_node *known = step_node_in_model(operation, node);
+    /* If it has been forgotten, nothing else leads to its keys once it has no slots. */
+    members_mark_importing(&operation->plan.nodes[node].id, true);
     operation->next_slot = 0;
-    step_give_up_next(operation);
+    if (known != NULL && model_node_is_valkey(known))
+        step_give_up_drop_range(operation);
+    else
+        step_give_up_next(operation);
 }

@@ -376,6 +376,26 @@ Test(console_fix, keys_of_a_second_owner_go_to_the_first)
     expect_both_keys(cluster);
 }
 
+Test(console_fix, a_forgotten_node_that_has_released_its_slots_is_still_found, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_nodes(3, 0, "cluster-node-timeout 60000\n");
+    cluster_form_unevenly(cluster, 0);
+    struct node *heir = cluster->nodes[0], *forgotten = cluster->nodes[2];
+    const char *seed = scratch_printf("-p %d", node_port(heir));
+    const char *key = "k";
+    for (int i = 0; cluster_owner_of_key(cluster, key) != forgotten; i++)
+        key = scratch_printf("k%d", i);
+    node_expect(forgotten, "OK", "SET %s old", key);
+    slotctl("%s status", seed);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(forgotten));
+    node_expect(heir, "OK", "CLUSTER ADDSLOTSRANGE %d 16383", SLOT_COUNT - CLUSTER_FEW_SLOTS);
+    wait_until(20000, strcmp(node_text(heir, "SET %s new", key), "OK") == 0);
+    cr_expect_eq(slotctl("-p %d --yes fix", node_port(forgotten)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("different value"), "%s", slotctl_output);
+    cr_expect(slotctl_finds(seed, "keys-elsewhere", "warning", "1 key"), "%s", slotctl_output);
+}
+
 Test(console_fix, keys_outside_the_range_are_not_overwritten, CASE_TEST)
 {
     setenv("SERVER", "redis-server", 1);
