@@ -92,7 +92,11 @@ struct client_command finding_command(const struct model *model, const struct mo
 void finding_set_repair(
     struct finding *finding, const struct model *model, enum finding_repair repair, int node)
 {
-    const struct model_node *entry = finding_entry(model);
+    int subject = model_find_id(model, &finding->node);
+    /* No other node leads to one that has been forgotten. */
+    const struct model_node *entry = subject != MODEL_NOBODY && model_is_forgotten(model, subject)
+                                         ? model->nodes[subject]
+                                         : finding_entry(model);
     if (entry == NULL)
         return;
     finding->repair = repair;

@@ -1,5 +1,5 @@
 /* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
- * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false}; a
+ * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "watched": false}; a
  * removed one has only "day". If it last answered as a seed that no other node could reach, "seed"
  * is that address, so that a suggested command with a single -h also finds it. If the list can't be
  * saved, forgotten nodes are found only if the user names them. */
@@ -52,7 +52,7 @@ static bool members_may_matter(const struct model *model, const json_t *member)
 {
     return members_today() - json_integer_value(json_object_get(member, "day")) <= DAYS_KEPT &&
            (model->served < SLOT_COUNT || model->open > 0 ||
-               json_is_true(json_object_get(member, "importing")));
+               json_is_true(json_object_get(member, "watched")));
 }
 
 /* Whether the other primaries with slots, as far as they answer, have forgotten the node. */
@@ -80,24 +80,37 @@ static bool members_is_unreachable(const struct model *model, int index)
            !model_is_reached(model, index);
 }
 
-/* A former target keeps its mark until it has slots or no keys: Redis 7.2 and later forget a node
- * again if it rejoins within a minute. Returns whether the entry has changed. */
+/* A node stays watched until it has rejoined, and has slots or no keys: Redis 7.2 and later forget
+ * a node again if it rejoins within a minute. */
+static bool members_must_watch(
+    const struct model *model, const struct model_node *node, bool was_watched)
+{
+    if (!node->has_view)
+        return was_watched;
+    bool has_keys = !node->replica && node->figures.keys != 0;
+    return members_is_importing(&node->view) ||
+           ((has_keys || node->slot_count > 0) &&
+               model_is_forgotten(model, model_find_id(model, &node->id))) ||
+           (was_watched &&
+               (members_is_forgotten(model, node) || (has_keys && node->slot_count == 0)));
+}
+
+/* Returns whether the entry has changed. */
 static bool members_add(json_t *entry, const struct model *model, const struct model_node *node)
 {
     char address[ADDRESS_TEXT_MAX];
     const json_t *before = json_object_get(entry, node->id.text);
-    bool importing = (node->has_view && members_is_importing(&node->view)) ||
-                     (json_is_true(json_object_get(before, "importing")) &&
-                         (!node->has_view || members_is_forgotten(model, node) ||
-                             (!node->replica && node->slot_count == 0 && node->figures.keys != 0)));
+    if (!node_id_is_set(&node->id) || node->address.port == 0)
+        return false;
+    bool watched =
+        members_must_watch(model, node, json_is_true(json_object_get(before, "watched")));
     bool removed = json_is_object(before) && json_object_get(before, "address") == NULL;
-    if (!node_id_is_set(&node->id) || node->address.port == 0 ||
-        (removed && node->slot_count == 0 && !importing) ||
+    if ((removed && node->slot_count == 0 && !watched) ||
         (before == NULL && json_object_size(entry) >= 2 * (size_t)MODEL_NODES_MAX))
         return false;
     address_format(address, &node->address);
-    json_t *member = json_pack(
-        "{s:s,s:I,s:b}", "address", address, "day", members_today(), "importing", importing);
+    json_t *member =
+        json_pack("{s:s,s:I,s:b}", "address", address, "day", members_today(), "watched", watched);
     if (node->seed && node->contact == MODEL_ANSWERED && node->view.line_count > 1 &&
         !model_is_reached(model, model_find_id(model, &node->id)))
         json_object_set_new(member, "seed", json_string(address));
@@ -144,7 +157,7 @@ void members_remember(const struct model *model)
     json_decref(all);
 }
 
-void members_mark_importing(const struct node_id *id, bool importing)
+void members_mark_watched(const struct node_id *id, bool watched)
 {
     struct error error;
     size_t i;
@@ -154,9 +167,9 @@ void members_mark_importing(const struct node_id *id, bool importing)
     json_array_foreach(all, i, entry)
     {
         json_t *member = json_object_get(entry, id->text);
-        const json_t *before = json_object_get(member, "importing");
-        if (before != NULL && json_is_true(before) != importing)
-            changed |= json_object_set_new(member, "importing", json_boolean(importing)) == 0;
+        const json_t *before = json_object_get(member, "watched");
+        if (before != NULL && json_is_true(before) != watched)
+            changed |= json_object_set_new(member, "watched", json_boolean(watched)) == 0;
     }
     if (changed && lock >= 0)
         state_file_write(members_file, all, &error);
@@ -195,15 +208,14 @@ static bool members_is_of_cluster(const struct model *model, const struct model_
 }
 
 /* Whether the node with this view may have keys that no node of the model has. One whose shard's
- * slots all have other owners was forgotten on purpose. One that was last seen importing keeps its
- * keys even if it has closed the slots since. */
+ * slots all have other owners was forgotten on purpose, unless it is watched. */
 static bool members_is_missed(
-    const struct model *model, const struct model_view *view, bool was_importing)
+    const struct model *model, const struct model_view *view, bool is_watched)
 {
     const struct model_view_node *own = model_view_own(view);
     struct slot_set slots =
         model_view_slots(view, node_id_is_set(&own->primary) ? &own->primary : &own->id);
-    bool missed = members_is_importing(view) || was_importing;
+    bool missed = members_is_importing(view) || is_watched;
     int primary =
         node_id_is_set(&own->primary) ? model_find_id(model, &own->primary) : MODEL_NOBODY;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -220,7 +232,7 @@ struct members_question {
     struct members_search *search;
     struct node_id id;        /* empty: any unreachable node may answer at this address */
     struct client_node *node; /* owned */
-    bool was_importing;
+    bool is_watched;
     enum members_answer answer;
 };
 
@@ -244,7 +256,7 @@ static void members_on_answer(void *context, struct client_answer *answer)
     const struct node_id *id = &model_view_own(&view)->id;
     bool is_missed = node_id_is_set(&question->id)
                          ? node_id_equal(id, &question->id) &&
-                               members_is_missed(model, &view, question->was_importing)
+                               members_is_missed(model, &view, question->is_watched)
                          : members_is_unreachable(model, model_find_id(model, id));
     question->answer = is_missed ? MEMBERS_MISSED : MEMBERS_GONE;
     model_view_free(&view);
@@ -310,7 +322,7 @@ struct members_search *members_search_start(struct model *model)
             continue;
         struct members_question *question = members_ask(search, &address);
         question->id = id;
-        question->was_importing = json_is_true(json_object_get(value, "importing"));
+        question->is_watched = json_is_true(json_object_get(value, "watched"));
     }
     members_ask_seeds(search, entry);
     json_decref(all);
@@ -338,7 +350,7 @@ bool members_search_end(struct members_search *search)
             found |= model_add_seed(model, client_node_address(question->node));
         else if (question->answer == MEMBERS_GONE ||
                  (model->served == SLOT_COUNT && members_search_is_done(search) &&
-                     !question->was_importing))
+                     !question->is_watched))
             json_object_del(entry, question->id.text);
         client_node_free(question->node);
     }

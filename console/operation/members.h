@@ -5,7 +5,8 @@
  *
  * Whatever listens at such an address gets the password, so as few as possible are tried. Nodes
  * that slotctl has removed, or last saw more than 30 days ago, are skipped. Once all slots are
- * covered and none is open, only nodes that were last seen importing a slot are kept. */
+ * covered and none is open, only watched nodes are kept: those that were last seen importing a
+ * slot, and primaries that were seen with slots or keys after they had been forgotten. */
 #ifndef CONSOLE_OPERATION_MEMBERS_H
 #define CONSOLE_OPERATION_MEMBERS_H
 
@@ -17,15 +18,13 @@ struct node_id;
 
 /* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
 void members_remember(const struct model *model);
-/* Records whether the node is importing slots, or has keys in the slots of others for another
- * reason, in case it is forgotten before the next poll. */
-void members_mark_importing(const struct node_id *id, bool importing);
+/* For the target of a move, in case it is forgotten before the next poll. */
+void members_mark_watched(const struct node_id *id, bool watched);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
- * that have slots without another owner, or were last seen importing slots, become seeds of the
- * model. So do given or former seeds at which an unreachable node answers. Returns whether there
- * are any. */
+ * that are watched, or have slots without another owner, become seeds of the model. So do given or
+ * former seeds at which an unreachable node answers. Returns whether there are any. */
 bool members_find_forgotten(struct model *model);
 
 /* The same for code that runs inside the loop. The model must outlive the search. */

@@ -9,7 +9,6 @@
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
-#include "console/operation/members.h"
 #include "console/operation/step.h"
 #include <stdio.h>
 
@@ -94,10 +93,7 @@ static void step_give_up_drop_range(struct operation *operation)
 
 void step_give_up(struct operation *operation)
 {
-    int node = step_current(operation)->node;
-    const struct model_node *known = step_node_in_model(operation, node);
-    /* If it has been forgotten, nothing else leads to its keys once it has no slots. */
-    members_mark_importing(&operation->plan.nodes[node].id, true);
+    const struct model_node *known = step_node_in_model(operation, step_current(operation)->node);
     operation->next_slot = 0;
     if (known != NULL && model_node_is_valkey(known))
         step_give_up_drop_range(operation);

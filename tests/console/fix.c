@@ -376,7 +376,7 @@ Test(console_fix, keys_of_a_second_owner_go_to_the_first)
     expect_both_keys(cluster);
 }
 
-Test(console_fix, a_forgotten_node_that_has_released_its_slots_is_still_found, CASE_TEST)
+Test(console_fix, a_forgotten_node_that_was_named_once_is_found_until_it_is_repaired, CASE_TEST)
 {
     struct cluster *cluster = cluster_start_nodes(3, 0, "cluster-node-timeout 60000\n");
     cluster_form_unevenly(cluster, 0);
@@ -391,7 +391,13 @@ Test(console_fix, a_forgotten_node_that_has_released_its_slots_is_still_found, C
         node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(forgotten));
     node_expect(heir, "OK", "CLUSTER ADDSLOTSRANGE %d 16383", SLOT_COUNT - CLUSTER_FEW_SLOTS);
     wait_until(20000, strcmp(node_text(heir, "SET %s new", key), "OK") == 0);
-    cr_expect_eq(slotctl("-p %d --yes fix", node_port(forgotten)), 1, "%s", slotctl_output);
+    const char *own = scratch_printf("-p %d", node_port(forgotten));
+    wait_until(20000, slotctl("%s check", own) == 1 &&
+                          slotctl_printed(scratch_printf("%s fix slots-claimed-twice", own)));
+    cr_expect_eq(slotctl("%s --yes reshard --to %d --range %u", seed, node_port(cluster->nodes[1]),
+                     slot_of_key(bytes_of(key))),
+        1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --yes fix", seed), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("different value"), "%s", slotctl_output);
     cr_expect(slotctl_finds(seed, "keys-elsewhere", "warning", "1 key"), "%s", slotctl_output);
 }
