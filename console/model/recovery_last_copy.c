@@ -57,8 +57,8 @@ static bool recovery_has_new_aof(const struct model_node *node)
            strcmp(node->settings.values[SETTING_AOF_PREAMBLE], "yes") == 0;
 }
 
-/* Keys that come from the commands in an append-only file aren't counted as loaded, and the file may
- * have been disabled since. Only slotd still reports it then. */
+/* Keys that come from the commands in an append-only file aren't counted as loaded, and the file
+ * may have been disabled since. Only slotd still reports it then. */
 bool recovery_started_empty(const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
@@ -146,6 +146,7 @@ static const struct model_node *recovery_find_diverged_primary(
         model->nodes[index]->slot_count > 0 || model->nodes[index]->view.move_count > 0;
     bool has_diverged = !own->link_up && !own->loading && !its->loading && !its->replica &&
                         is_in_use && strcmp(own->replid, its->replid) != 0 &&
+                        strcmp(recovery_history_of(own), its->replid) != 0 &&
                         !model_has_other_data(model, node);
     return has_diverged ? model->nodes[index] : NULL;
 }

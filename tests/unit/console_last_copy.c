@@ -71,6 +71,22 @@ Test(console_last_copy, a_connection_to_a_restarted_primary_protects_no_keys)
     cr_expect(strstr(advice, "run SAVE on 7005") && !strstr(advice, "take over"), "%s", advice);
 }
 
+Test(console_last_copy, an_outdated_append_only_file_has_nothing_that_its_primary_lacks)
+{
+    fake_cluster_say(model, 7005,
+        "role:slave\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:-1\r\n"
+        "master_replid:random\r\nloaded_replid:first\r\nloaded_offset:99\r\n"
+        "slave_repl_offset:99\r\nmaster_repl_offset:99\r\ndb0:keys=307,expires=0\r\n");
+    for (int restarted = 0; restarted <= 1; restarted++) {
+        fake_cluster_say(model, 7001,
+            scratch_printf(
+                "master_replid:%s\r\nmaster_repl_offset:500\r\ndb0:keys=400,expires=0\r\n",
+                restarted ? "second" : "first"));
+        fake_cluster_update(model);
+        cr_expect_eq(recovery_risks_sync(model, fake_cluster_find(model, 7005)), restarted);
+    }
+}
+
 /* MISCONF may be all that keeps the replica from synchronizing, and a backup would end it. */
 Test(console_last_copy, a_replica_is_saved_before_a_primary_that_cannot_save)
 {
