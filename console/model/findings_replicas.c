@@ -121,6 +121,8 @@ static const char findings_format_advice[] =
     "see its log for details; upgrade it, or replace it with another node. If the primary is "
     "slotd, check its rdb-format: use valkey only if the replica runs Valkey 9";
 
+static const char findings_unstored[] = "cannot write temp-full-sync-"; /* as slotd reports it */
+
 /* What a replica or its primary says, and what it means. */
 static const struct {
     const char *part, *meaning, *advice;
@@ -139,6 +141,8 @@ static const struct {
     { "DENIED", ", which accepts only local clients (protected-mode)",
         "set requirepass on the primary, and masterauth on the replica" },
     { "LOADING", ", which is loading its data", "" },
+    { findings_unstored, ", whose last snapshot it couldn't store",
+        "check the replica's disk and its free space; the replica tries again automatically" },
     { "refused", ", which it can't reach",
         "check the firewall between them, and the primary's bind and cluster-announce-ip" },
     { "timed out", ", which it can't reach", "check the firewall between them" },
@@ -190,6 +194,12 @@ static const char *findings_link_failure(
     return model_node_reads(replica, primary) ? "" : "their versions differ";
 }
 
+/* slotd keeps reporting the error while it tries again. */
+static bool findings_cannot_store(const struct model_node *replica)
+{
+    return strstr(replica->figures.link_failure, findings_unstored) != NULL;
+}
+
 static void findings_find_no_link(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -217,8 +227,10 @@ static void findings_find_no_link(
                 recovery_backup_advise_first(finding, model, primary);
             continue;
         }
-        if (node->syncs && primary != MODEL_NOBODY &&
-            !model_node_reads(node, model->nodes[primary]))
+        if (findings_cannot_store(node))
+            failure = node->figures.link_failure;
+        else if (node->syncs && primary != MODEL_NOBODY &&
+                 !model_node_reads(node, model->nodes[primary]))
             meaning = ": a full sync is in progress, but their versions differ, so it may be "
                       "unable to read the RDB format";
         else if (node->syncs)
@@ -269,7 +281,7 @@ static void findings_find_no_link(
             recovery_backup_advise_first(finding, model, primary);
         } else if (login) {
             finding_set_repair(finding, model, REPAIR_LOGIN, MODEL_NOBODY);
-        } else if (!node->syncs) {
+        } else if (!node->syncs || findings_cannot_store(node)) {
             finding_advise(finding, "%s", advice);
         } else if (primary != MODEL_NOBODY && !model_node_reads_all(node, model->nodes[primary])) {
             finding_advise(finding, "if the sync keeps starting over, %s", findings_format_advice);
@@ -568,7 +580,8 @@ static void findings_find_few_replicas(
 
 static bool findings_cannot_load(const struct model *model, int replica)
 {
-    return model_cannot_load(model, model->nodes[replica]);
+    return model_cannot_load(model, model->nodes[replica]) ||
+           findings_cannot_store(model->nodes[replica]);
 }
 
 static void findings_find_resyncs(

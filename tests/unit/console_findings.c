@@ -326,6 +326,13 @@ Test(console_findings, tell_that_a_replica_fails_to_load_every_full_sync)
     cr_expect_not(model_cannot_load(model, replica), "its first sync may succeed");
     cr_expect_not_null(fake_cluster_finding(model, "full-syncs-repeat"));
 
+    strcpy(replica->figures.link_failure, "cannot write temp-full-sync-7004.rdb: No space left");
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "full-syncs-repeat"));
+    cr_expect_not_null(
+        strstr(fake_cluster_finding(model, "replica-not-connected")->advice, "free space"));
+    replica->figures.link_failure[0] = '\0';
+
     primary->figures.full_syncs += 4;
     fake_cluster_update(model);
     const char *text = fake_cluster_finding(model, "replica-not-connected")->text;
