@@ -93,8 +93,8 @@ void finding_set_repair(
     struct finding *finding, const struct model *model, enum finding_repair repair, int node)
 {
     int subject = model_find_id(model, &finding->node);
-    /* No other node leads to one that has been forgotten. */
-    const struct model_node *entry = subject != MODEL_NOBODY && model_is_forgotten(model, subject)
+    /* Other nodes may not lead to one that has been forgotten. */
+    const struct model_node *entry = subject != MODEL_NOBODY && model_is_outsider(model, subject)
                                          ? model->nodes[subject]
                                          : finding_entry(model);
     if (entry == NULL)

@@ -274,5 +274,8 @@ const char *model_opinion_text(enum model_opinion opinion); /* "ok", "pfail", ..
 /* Whether other nodes answer, and none of them but its replicas knows this member of the
  * cluster. */
 bool model_is_forgotten(const struct model *model, int about);
+/* Whether the node answers, and knows a primary with slots that doesn't know it. This also holds
+ * for nodes that were forgotten together, and still know each other. */
+bool model_is_outsider(const struct model *model, int about);
 
 #endif

@@ -1,8 +1,9 @@
 /* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
- * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "watched": false}; a
- * removed one has only "day". If it last answered as a seed that no other node could reach, "seed"
- * is that address, so that a suggested command with a single -h also finds it. If the list can't be
- * saved, forgotten nodes are found only if the user names them. */
+ * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false,
+ * "outsider": false}; a removed one has only "day". A member with either mark is watched. If it
+ * last answered as a seed that no other node could reach, "seed" is that address, so that a
+ * suggested command with a single -h also finds it. If the list can't be saved, forgotten nodes are
+ * found only if the user names them. */
 #include "console/operation/members.h"
 
 #include "common/memory.h"
@@ -46,13 +47,22 @@ static bool members_is_importing(const struct model_view *view)
     return false;
 }
 
+static bool members_has_mark(const json_t *member, const char *mark)
+{
+    return json_is_true(json_object_get(member, mark));
+}
+
+static bool members_is_watched(const json_t *member)
+{
+    return members_has_mark(member, "importing") || members_has_mark(member, "outsider");
+}
+
 /* Whether a member that the model lacks may still have the only copy of some keys. When the target
  * of a move is forgotten, the source closes the slot, so the cluster looks complete. */
 static bool members_may_matter(const struct model *model, const json_t *member)
 {
     return members_today() - json_integer_value(json_object_get(member, "day")) <= DAYS_KEPT &&
-           (model->served < SLOT_COUNT || model->open > 0 ||
-               json_is_true(json_object_get(member, "watched")));
+           (model->served < SLOT_COUNT || model->open > 0 || members_is_watched(member));
 }
 
 /* Whether the other primaries with slots, as far as they answer, have forgotten the node. */
@@ -80,19 +90,12 @@ static bool members_is_unreachable(const struct model *model, int index)
            !model_is_reached(model, index);
 }
 
-/* A node stays watched until it has rejoined, and has slots or no keys: Redis 7.2 and later forget
- * a node again if it rejoins within a minute. */
-static bool members_must_watch(
-    const struct model *model, const struct model_node *node, bool was_watched)
+/* A node keeps its marks until it has rejoined, and has slots or no keys: Redis 7.2 and later
+ * forget a node again if it rejoins within a minute. */
+static bool members_keeps_marks(const struct model *model, const struct model_node *node)
 {
-    if (!node->has_view)
-        return was_watched;
-    bool has_keys = !node->replica && node->figures.keys != 0;
-    return members_is_importing(&node->view) ||
-           ((has_keys || node->slot_count > 0) &&
-               model_is_forgotten(model, model_find_id(model, &node->id))) ||
-           (was_watched &&
-               (members_is_forgotten(model, node) || (has_keys && node->slot_count == 0)));
+    return !node->has_view || members_is_forgotten(model, node) ||
+           (!node->replica && node->slot_count == 0 && node->figures.keys != 0);
 }
 
 /* Returns whether the entry has changed. */
@@ -102,17 +105,21 @@ static bool members_add(json_t *entry, const struct model *model, const struct m
     const json_t *before = json_object_get(entry, node->id.text);
     if (!node_id_is_set(&node->id) || node->address.port == 0)
         return false;
-    bool watched =
-        members_must_watch(model, node, json_is_true(json_object_get(before, "watched")));
+    int index = model_find_id(model, &node->id);
+    bool may_have_keys = node->slot_count > 0 || (!node->replica && node->figures.keys != 0);
+    bool importing = (node->has_view && members_is_importing(&node->view)) ||
+                     (members_has_mark(before, "importing") && members_keeps_marks(model, node));
+    bool outsider = (may_have_keys && model_is_outsider(model, index)) ||
+                    (members_has_mark(before, "outsider") && members_keeps_marks(model, node));
     bool removed = json_is_object(before) && json_object_get(before, "address") == NULL;
-    if ((removed && node->slot_count == 0 && !watched) ||
+    if ((removed && node->slot_count == 0 && !importing && !outsider) ||
         (before == NULL && json_object_size(entry) >= 2 * (size_t)MODEL_NODES_MAX))
         return false;
     address_format(address, &node->address);
-    json_t *member =
-        json_pack("{s:s,s:I,s:b}", "address", address, "day", members_today(), "watched", watched);
+    json_t *member = json_pack("{s:s,s:I,s:b,s:b}", "address", address, "day", members_today(),
+        "importing", importing, "outsider", outsider);
     if (node->seed && node->contact == MODEL_ANSWERED && node->view.line_count > 1 &&
-        !model_is_reached(model, model_find_id(model, &node->id)))
+        !model_is_reached(model, index))
         json_object_set_new(member, "seed", json_string(address));
     else if (node->contact != MODEL_ANSWERED)
         json_object_set(member, "seed", json_object_get(before, "seed"));
@@ -157,7 +164,7 @@ void members_remember(const struct model *model)
     json_decref(all);
 }
 
-void members_mark_watched(const struct node_id *id, bool watched)
+void members_mark_importing(const struct node_id *id, bool importing)
 {
     struct error error;
     size_t i;
@@ -167,14 +174,24 @@ void members_mark_watched(const struct node_id *id, bool watched)
     json_array_foreach(all, i, entry)
     {
         json_t *member = json_object_get(entry, id->text);
-        const json_t *before = json_object_get(member, "watched");
-        if (before != NULL && json_is_true(before) != watched)
-            changed |= json_object_set_new(member, "watched", json_boolean(watched)) == 0;
+        const json_t *before = json_object_get(member, "importing");
+        if (before != NULL && json_is_true(before) != importing)
+            changed |= json_object_set_new(member, "importing", json_boolean(importing)) == 0;
     }
     if (changed && lock >= 0)
         state_file_write(members_file, all, &error);
     state_file_unlock(lock);
     json_decref(all);
+}
+
+bool members_was_importing(const struct model *model, const struct node_id *id)
+{
+    struct error error;
+    json_t *all = state_file_read(members_file, &error);
+    bool importing =
+        members_has_mark(json_object_get(members_find_entry(all, model), id->text), "importing");
+    json_decref(all);
+    return importing;
 }
 
 void members_mark_removed(const struct node_id *id)
@@ -322,7 +339,7 @@ struct members_search *members_search_start(struct model *model)
             continue;
         struct members_question *question = members_ask(search, &address);
         question->id = id;
-        question->is_watched = json_is_true(json_object_get(value, "watched"));
+        question->is_watched = members_is_watched(value);
     }
     members_ask_seeds(search, entry);
     json_decref(all);

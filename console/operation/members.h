@@ -18,8 +18,10 @@ struct node_id;
 
 /* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
 void members_remember(const struct model *model);
-/* For the target of a move, in case it is forgotten before the next poll. */
-void members_mark_watched(const struct node_id *id, bool watched);
+/* Records whether the node is importing slots, in case it is forgotten before the next poll. */
+void members_mark_importing(const struct node_id *id, bool importing);
+/* Whether the node was last seen as the target of a move. Reads the file. */
+bool members_was_importing(const struct model *model, const struct node_id *id);
 /* Records that the node was removed on purpose, even if models still list it for a moment. */
 void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those

@@ -4,6 +4,7 @@
 #include "console/model/findings.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/operation/members.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_repair.h"
@@ -252,6 +253,22 @@ static bool plan_repair_can_move_keys(const struct model_node *from, const struc
     return from->says_ok && to->says_ok && !model_node_is_lost(to);
 }
 
+/* A forgotten node may have been retired on purpose, after its keys were restored elsewhere. */
+static void plan_repair_note_outsider(const struct repair *repair, int node)
+{
+    const struct model *model = repair->model;
+    if (!model_is_outsider(model, node) || members_was_importing(model, &model->nodes[node]->id))
+        return;
+    bool is_named = false;
+    for (size_t i = 0; i < model->given_seeds.count; i++)
+        is_named |= model_find_address(model, &model->given_seeds.nodes[i]) == node;
+    repair->plan->has_price = !is_named;
+    plan_note(repair->plan,
+        "warning: %s has been forgotten, so its keys may be outdated, and keys that clients have "
+        "deleted since may reappear. If it was retired on purpose, stop it instead",
+        repair->finding->name);
+}
+
 bool plan_repair_second_owner(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -265,6 +282,7 @@ bool plan_repair_second_owner(const struct repair *repair)
         return error_set(repair->error, "%s doesn't answer", finding_node_name(model, to).text);
     int64_t keys = plan_repair_add_give_up(repair, from, to, finding->slots)->keys;
     plan->replace = plan_repair_accepts_all(repair);
+    plan_repair_note_outsider(repair, from);
     if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {
         plan_note(plan,
             "%s can't move its keys now (CLUSTERDOWN), but will no longer delete them. Make sure "

@@ -68,7 +68,7 @@ static void step_move_finish(struct operation *operation)
     step_move_replicas_finish(operation);
     step_count_free(&operation->move->count);
     if (!step_move_is_ending(operation))
-        members_mark_watched(&operation->plan.nodes[operation->move->target].id, false);
+        members_mark_importing(&operation->plan.nodes[operation->move->target].id, false);
     step_end(operation,
         operation->move->failing ? OPERATION_FAILED
         : operation->cancelling  ? OPERATION_CANCELLED
@@ -341,6 +341,6 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
-    members_mark_watched(&operation->plan.nodes[move->target].id, true);
+    members_mark_importing(&operation->plan.nodes[move->target].id, true);
     step_libraries_copy(operation, step_move_wait_for_gossip);
 }

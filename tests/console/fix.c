@@ -381,14 +381,18 @@ Test(console_fix, a_forgotten_node_that_was_named_once_is_found_until_it_is_repa
     struct cluster *cluster = cluster_start_nodes(3, 0, "cluster-node-timeout 60000\n");
     cluster_form_unevenly(cluster, 0);
     struct node *heir = cluster->nodes[0], *forgotten = cluster->nodes[2];
+    struct node *spare = cluster_add_node(cluster, NULL); /* it is forgotten, too */
     const char *seed = scratch_printf("-p %d", node_port(heir));
+    cr_assert_eq(slotctl("%s --yes add %s", seed, node_address(spare)), 0, "%s", slotctl_output);
     const char *key = "k";
     for (int i = 0; cluster_owner_of_key(cluster, key) != forgotten; i++)
         key = scratch_printf("k%d", i);
     node_expect(forgotten, "OK", "SET %s old", key);
     slotctl("%s status", seed);
-    for (int i = 0; i < 2; i++)
+    for (int i = 0; i < 2; i++) {
         node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(forgotten));
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(spare));
+    }
     node_expect(heir, "OK", "CLUSTER ADDSLOTSRANGE %d 16383", SLOT_COUNT - CLUSTER_FEW_SLOTS);
     wait_until(20000, strcmp(node_text(heir, "SET %s new", key), "OK") == 0);
     const char *own = scratch_printf("-p %d", node_port(forgotten));
@@ -398,7 +402,10 @@ Test(console_fix, a_forgotten_node_that_was_named_once_is_found_until_it_is_repa
                      slot_of_key(bytes_of(key))),
         1, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s --yes fix", seed), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("different value"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has side effects"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --yes fix slots-claimed-twice", seed), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("retired on purpose") && slotctl_printed("different value"), "%s",
+        slotctl_output);
     cr_expect(slotctl_finds(seed, "keys-elsewhere", "warning", "1 key"), "%s", slotctl_output);
 }
 
