@@ -69,8 +69,8 @@ static void findings_find_lost_keys(
         finding_advise(finding,
             "%s%s%s%slook for other copies before they are overwritten: backups, and the RDB, "
             "append-only and dump.rdb.replaced-* files on the %s. "
-            "slotctl restore FILE --missing restores keys from an RDB file; --replace also "
-            "restores their values, but undoes later changes. To remove this "
+            "slotctl restore FILE --missing restores keys from an RDB file, including deleted "
+            "ones; --replace also restores their values, but undoes later changes. To remove this "
             "message, use :dismiss in the dashboard, or slotctl check --dismiss",
             findings_name_last_copy(model, loss).text, count > 0 ? "first " : "", first.text,
             count > 0 ? ". Then " : "",
