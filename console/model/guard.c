@@ -594,6 +594,8 @@ bool guard_permits(
     if (request->action == GUARD_TAKE_OVER)
         return (model_node_is_lost(model->nodes[peer]) || recovery_is_last_copy(model, node) ||
                    guard_check_address(model, node, error)) &&
+               (model_node_is_lost(model->nodes[peer]) ||
+                   guard_check_outsiders(model, node, &model->nodes[peer]->slots, error)) &&
                guard_check_take_over(model, request, error);
     return guard_check_forgotten(model, node, &model->nodes[peer]->slots, error) &&
            guard_check_address(model, node, error) &&

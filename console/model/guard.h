@@ -154,6 +154,10 @@ struct finding_text guard_describe_claims(
 int guard_primary_of(const struct model *model, int node);
 bool guard_check_claims(
     const struct model *model, const struct guard_request *request, struct error *error);
+/* The receiver of slots gets a new config epoch. A forgotten node still hears of that, and then
+ * gives up the slots that it disputes with the receiver's shard, or that are among these. */
+bool guard_check_outsiders(
+    const struct model *model, int receiver, const struct slot_set *slots, struct error *error);
 bool guard_check_forgotten(
     const struct model *model, int receiver, const struct slot_set *slots, struct error *error);
 bool guard_check_retire(const struct model *model, int node, struct error *error);

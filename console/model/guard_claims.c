@@ -175,6 +175,28 @@ static bool guard_wants_any(const struct model_node *node, const struct slot_set
     return slot_set_overlaps(&claimed, slots);
 }
 
+bool guard_check_outsiders(
+    const struct model *model, int receiver, const struct slot_set *slots, struct error *error)
+{
+    int primary = receiver != MODEL_NOBODY && model->nodes[receiver]->replica
+                      ? guard_primary_of(model, receiver)
+                      : receiver;
+    int checked = MODEL_NOBODY;
+    for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
+        int owner = model->slots[s].owner, second = model->slots[s].second_owner;
+        if (second == MODEL_NOBODY || owner == checked ||
+            (second != primary && !slot_set_has(slots, s)))
+            continue;
+        if (model_is_outsider(model, owner))
+            return error_set(error,
+                "the other nodes have forgotten %s, which would delete its keys in the slots that "
+                "%s claims, too: resolve slots-claimed-twice first, as slotctl check advises",
+                finding_node_name(model, owner).text, finding_node_name(model, second).text);
+        checked = owner;
+    }
+    return true;
+}
+
 /* Valkey claims a slot that it is importing as soon as the source gives it up, and rejoins its
  * cluster a minute after CLUSTER FORGET. */
 bool guard_check_forgotten(
@@ -189,5 +211,5 @@ bool guard_check_forgotten(
                 finding_node_name(model, i).text,
                 i == receiver ? "would receive the slots"
                               : "claims or imports some of these slots, and may have keys in them");
-    return true;
+    return guard_check_outsiders(model, receiver, slots, error);
 }

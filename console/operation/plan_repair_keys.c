@@ -259,10 +259,8 @@ static void plan_repair_note_outsider(const struct repair *repair, int node)
     const struct model *model = repair->model;
     if (!model_is_outsider(model, node) || members_was_importing(model, &model->nodes[node]->id))
         return;
-    bool is_named = false;
-    for (size_t i = 0; i < model->given_seeds.count; i++)
-        is_named |= model_find_address(model, &model->given_seeds.nodes[i]) == node;
-    repair->plan->has_price = !is_named;
+    repair->plan->has_price = model->given_seeds.count != 1 ||
+                              model_find_address(model, &model->given_seeds.nodes[0]) != node;
     plan_note(repair->plan,
         "warning: %s has been forgotten, so its keys may be outdated, and keys that clients have "
         "deleted since may reappear. If it was retired on purpose, stop it instead",

@@ -401,6 +401,12 @@ Test(console_fix, a_forgotten_node_that_was_named_once_is_found_until_it_is_repa
     cr_expect_eq(slotctl("%s --yes reshard --to %d --range %u", seed, node_port(cluster->nodes[1]),
                      slot_of_key(bytes_of(key))),
         1, "%s", slotctl_output);
+    struct node *third = cluster->nodes[1];
+    unsigned other = SLOT_COUNT - CLUSTER_FEW_SLOTS - 1;
+    cr_assert_eq(cluster_owner_of_slot(cluster, other), third);
+    cr_expect(slotctl("%s --yes reshard --to %d --range %u", seed, node_port(heir), other) == 1 &&
+                  slotctl_printed("would delete its keys"),
+        "%s", slotctl_output);
     cr_expect_eq(slotctl("%s --yes fix", seed), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("has side effects"), "%s", slotctl_output);
     cr_expect_eq(slotctl("%s --yes fix slots-claimed-twice", seed), 1, "%s", slotctl_output);
