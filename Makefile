@@ -22,7 +22,8 @@ OUT := $(OUT_$(VARIANT))
 ARCH =
 ifeq ($(ARCH),arm64)
 OUT := build/arm64
-CC = aarch64-linux-gnu-gcc
+# Debian's cross GCC is too old as a compiler; clang uses its linker and its runtime library.
+CC = clang-22 --target=aarch64-linux-gnu
 CROSS_ROOT = $(OUT)/libraries
 CPPFLAGS += -isystem $(CROSS_ROOT)/usr/include -isystem $(CROSS_ROOT)/usr/include/aarch64-linux-gnu
 LDFLAGS += -L$(CROSS_ROOT)/usr/lib/aarch64-linux-gnu
@@ -40,7 +41,7 @@ FLAGS_asan = -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-s
 FLAGS_tsan = -O1 -g1 -fno-omit-frame-pointer -fsanitize=thread -DSLOTD_SANITIZE -DSLOTD_CHECKS
 
 # CPPFLAGS, CFLAGS and LDFLAGS of the environment come first, as packages want it. Rows of tables leave fields out on purpose.
-CFLAGS += -std=gnu11 -Wall -Wextra $(if $(WERROR),-Werror) -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
+CFLAGS += -std=gnu23 -Wall -Wextra $(if $(WERROR),-Werror) -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
 	-Wvla -Wno-unused-parameter -Wno-missing-field-initializers -D_GNU_SOURCE -DSLOTD_VERSION='"$(VERSION)"' \
 	-I. -pthread $(FLAGS_$(VARIANT))
 LDFLAGS += -pthread $(FLAGS_$(VARIANT))
@@ -54,10 +55,9 @@ JEMALLOC := $(JEMALLOC_$(VARIANT))
 GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
 
 # Tests start slotd and slotctl thousands of times. With static sanitizers and fixed addresses, there is less to relocate at the
-# start, and less to search for pointers at the exit. The thread sanitizer's library of clang 19 (tests/tool/deps compilers)
-# takes a third less CPU time than that of gcc 12, and has the same interface.
+# start, and less to search for pointers at the exit.
 LINK_asan = $(CC) $(GOLD) -no-pie $(if $(findstring gcc,$(CC)),-static-libasan -static-libubsan)
-LINK_tsan = $(if $(wildcard /usr/lib/llvm-19/lib/clang/19/lib/linux/libclang_rt.tsan-*.a),clang-19 $(GOLD) -no-pie)
+LINK_tsan = $(CC) $(GOLD) -no-pie $(if $(findstring gcc,$(CC)),-static-libtsan)
 LINK = $(or $(LINK_$(VARIANT)),$(CC))
 
 COMMON_LIBS = -llzf -lm
@@ -113,13 +113,15 @@ TEST_LDFLAGS_release = $(if $(TEST_DEBUG),,-Xlinker --strip-debug)
 $(OUT)/obj/tests/%: FLAGS_$(VARIANT) += -O0 $(TEST_FLAGS_$(VARIANT))
 $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: private FLAGS_$(VARIANT) += -O2
 
-# Without a library, the first error says how to install it.
+# With an old compiler or without a library, the first error says what to install.
 HEADERS = stdio.h event2/event.h liburing.h hiredis/hiredis.h ncurses.h jansson.h zlib.h jemalloc/jemalloc.h \
 	liblzf/lzf.h openssl/ssl.h lua5.1/lua.h pcre2.h xxhash.h
 $(OUT)/obj/libraries:
 	@mkdir -p $(@D)
+	@printf '#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif\n' | $(CC) -E - >/dev/null 2>&1 || \
+		{ echo "make: GCC 16 or later is required, but $(CC) is older or missing. To choose another compiler: make CC=gcc-16" >&2; exit 1; }
 	@printf '#include <%s>\n' $(HEADERS) | $(CC) $(CPPFLAGS) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null || \
-		{ echo "make: a compiler or a library is missing. To install what is needed: tests/tool/deps build" >&2; exit 1; }
+		{ echo "make: a library is missing. To install what is needed: tests/tool/deps build" >&2; exit 1; }
 	@touch $@
 
 $(OUT)/obj/%.o: %.c | $(OUT)/obj/libraries
@@ -265,8 +267,9 @@ layers: all ## check that folders use only folders below them, and that names ar
 	tests/tool/check-names
 
 .PHONY: compilers
-compilers: ## check the sources with each gcc-N and clang-N that is installed; COMPILERS="PATH ...": with these
-	@tests/tool/compilers "$(COMPILERS)" '$(subst ',,$(CFLAGS))' $(COMMON_SRC) $(SERVER_SRC) $(CONSOLE_SRC)
+compilers: ## check the sources with clang 22; COMPILERS="PATH ...": with these compilers
+	@$(if $(COMPILERS),,tests/tool/deps compilers)
+	@tests/tool/compilers "$(or $(COMPILERS),clang-22)" '$(subst ',,$(CFLAGS))' $(COMMON_SRC) $(SERVER_SRC) $(CONSOLE_SRC)
 
 .PHONY: test-programs
 test-programs: $(UNIT_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(INTEROP_BIN) $(CONSOLE_BIN)
@@ -465,7 +468,7 @@ check-install: ## package the programs in build/, and install, upgrade and purge
 	tests/tool/check-install
 
 .PHONY: check-packages
-check-packages: ## run the demo, and build and use the packages and the static slotctl, in a bare Debian 12 and 13 (root; debootstrap, systemd-container)
+check-packages: ## run the demo, and build and use the packages and the static slotctl, in a bare Debian 12 and 13 (root; debootstrap, systemd-container); GCC_PATHS="PATH ...": the files of GCC 16
 	tests/tool/check-packages
 
 .PHONY: screenshots
@@ -481,7 +484,7 @@ deps: ## install what the build and the tests need (Debian packages; root or sud
 .PHONY: downloads
 downloads:
 	@tests/tool/lua-source build/lua5.1 || echo "make deps: no source of Lua: its fuzzer runs with Lua's own library"
-	@tests/tool/client-packages build/clients || echo "make deps: no npm, or no packages: the tests of ioredis and node-redis are skipped"
+	@tests/tool/client-packages build/clients || echo "make deps: no Node.js 26, or no packages: the tests of ioredis and node-redis are skipped"
 
 # This mostly waits for the network, so `make test` builds in the meantime.
 .PHONY: peers
@@ -489,8 +492,9 @@ peers:
 	@tests/tool/peers build/peers || echo "make deps: not all other servers are there: tests with Redis 8 and Valkey 9 may be skipped, and those with redis-server need 7.0"
 
 .PHONY: format
-format: ## format the sources with clang-format
-	clang-format -i $(shell git ls-files '*.c' '*.h')
+format: ## format the sources with clang-format 22
+	@tests/tool/deps format
+	clang-format-22 -i $(shell git ls-files '*.c' '*.h')
 
 .PHONY: clean
 clean: ## remove what was built
